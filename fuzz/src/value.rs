@@ -7,7 +7,7 @@ use kafkascope::encode::{Record, RecordBatch};
 use kafkascope::protocol::Side;
 use kafkascope_base::json_syntax::is_json;
 use kafkascope_protocol::record_schemas::registry::{
-    LookupError, Reference, Registered, Registry, SchemaId, SchemaType,
+    LookupError, Payload, Reference, Registered, Registry, SchemaId, SchemaType,
 };
 use serde_json::value::RawValue;
 
@@ -32,7 +32,12 @@ fn run(ty: SchemaType, data: &[u8]) {
     let mut parts = data.splitn(2, |byte| *byte == 0);
     let text = String::from_utf8_lossy(parts.next().unwrap_or_default()).into_owned();
     let mut decoders = Decoders::default();
-    decoders.set_registry(Arc::new(OneSchema(Registered { ty, text, references: Vec::new(), is_encrypted: false })));
+    decoders.set_registry(Arc::new(OneSchema(Registered {
+        ty,
+        text,
+        references: Vec::new(),
+        payload: Payload::Plain,
+    })));
     let value = [&[0, 0, 0, 0, 1], parts.next().unwrap_or_default()].concat();
     let batch = RecordBatch::new(0, 0, vec![Record { value: Some(value.clone()), ..Record::default() }]).encode();
     let decoding = DecodeOptions { decoders: Some(&decoders), ..DecodeOptions::new(super::catalog()) };

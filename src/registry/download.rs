@@ -44,7 +44,7 @@ pub(crate) struct Download {
 impl Download {
     /// Downloads all versions in all contexts, including soft-deleted ones. `progress` counts them.
     ///
-    /// Only Confluent's registry from 8.0 on says which versions are deleted, so they are listed with and without those.
+    /// Only Confluent's registry from 8.0 on marks deleted versions, so they are found by a second list without them.
     pub(crate) fn run(client: &Client, progress: &AtomicUsize) -> Result<Self, String> {
         let mut download = Self::default();
         // Servers without contexts take the wildcard literally, and find nothing.

@@ -365,9 +365,10 @@ fn reports_have_decoded_values_only_on_request() {
         {"name": "n", "type": "long"}, {"name": "u", "type": ["null"]}]}"#;
     std::fs::write(folder.path().join("r.avsc"), schema).unwrap();
     let rule = format!("avro:{}", folder.path().join("r.avsc").display());
+    let valid = b"\0\0\0\0\x01\x0eprivate\xe2\xa2\xf3\xad\x07\0".as_slice();
     // The last number is no index of the union.
-    let value = b"\0\0\0\0\x01\x0eprivate\xe2\xa2\xf3\xad\x07\xaa\xb4\xde\x75".as_slice();
-    let mut records = batch(&[(None, Some(value))]);
+    let invalid = b"\0\0\0\0\x01\x0eprivate\xe2\xa2\xf3\xad\x07\xaa\xb4\xde\x75".as_slice();
+    let mut records = batch(&[(None, Some(valid)), (None, Some(invalid))]);
     // A wrong checksum makes the report cite the request.
     records[17] ^= 1;
     let records = ("topicData[0].partitionData[0].records", Datum::Records(Some(records)));

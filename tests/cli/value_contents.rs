@@ -229,7 +229,7 @@ fn connect_types_in_avro() {
         null,
     ]);
     assert_eq!(topic.column("value_readable"), readable);
-    assert_eq!(topic.exported()[2]["_readable"]["value"]["amount"], json!({"scale": 3}));
+    assert_eq!(topic.exported()[2]["_readable"], Value::Null, "data that doesn't fit has no fields");
     let [tree, _] = topic.run(&["show"]);
     assert!(tree.contains("born int = 19948 (2024-08-13)") && tree.contains("Decimal = 123.456 "), "{tree}");
     topic.assert_selects(&[
@@ -239,11 +239,11 @@ fn connect_types_in_avro() {
         ("value.born < 5000", "1"),
         ("value.born > 2025", ""),
         ("value.born < 1970", "1"),
-        ("value.at < \"1970-01-01 00:00:01\"", "12"),
+        ("value.at < \"1970-01-01 00:00:01\"", "1"),
         ("value.took > 90s", "1"),
-        ("value.took = 1", "02"),
+        ("value.took = 1", "0"),
         ("value.amount > 123.4561", "1"),
-        ("value.amount.scale = 3", "02"),
+        ("value.amount.scale = 3", "0"),
     ]);
 }
 

@@ -68,7 +68,7 @@ fn assert_part(expected: &Value, decoded: Option<&Value>, note: &Value) {
     if has_schema(expected) {
         assert_eq!((decoded.map(normal), note), (Some(normal(&expected["json"])), &Value::Null));
     } else if expected["format"] == "broken" {
-        assert!(note.as_str().unwrap().starts_with("byte "), "{note}");
+        assert!(decoded.is_none() && note.as_str().unwrap().starts_with("byte "), "{note}");
     } else {
         assert!(decoded.is_none() && (note.is_null() || expected["format"] == "unknown"), "{expected}");
     }
@@ -106,7 +106,19 @@ fn records_command() {
     let values = lines(&["records", "-f", "topic=shipments", "--format", "value"]);
     assert!(values.iter().eq(of_topic("shipments").map(|line| &line["value"]["json"])));
     let text = run(&["records", "-f", "topic=poison-avro"]);
-    assert!(text.contains("{}  (value: byte 5, coupon: expected an index from 0 to 1, found 7)\n"), "{text}");
+    assert!(
+        !text.contains("{}  (value:")
+            && text.contains("  (value: byte 5, coupon: expected an index from 0 to 1, found 7)\n"),
+        "{text}"
+    );
+}
+
+#[test]
+fn filters_find_no_fields_in_data_that_does_not_fit() {
+    let broken: Vec<_> = of_topic("poison-avro").filter(|line| line["value"]["format"] == "broken").collect();
+    let rows = lines(&["records", "--format", "ndjson", "-f", "topic=poison-avro records.value.customer"]);
+    assert!(!rows.is_empty() && !broken.is_empty());
+    assert!(broken.iter().all(|line| rows.iter().all(|row| row["offset"] != line["offset"])));
 }
 
 #[test]
@@ -178,8 +190,8 @@ fn problems_are_reported_once_with_a_count() {
     let broken = of_topic("poison-avro").filter(|line| line["value"]["format"] == "broken").count();
     for command in [&["export"][..], &["records"], &["show"], &["export", "--table", "records"]] {
         let text = stderr(&[command, &["-f", "topic=poison-avro", "--registry", REGISTRY, CAPTURE]].concat());
-        let partial = format!(": {broken} keys or values decoded only in part: schema 25: ");
-        for message in [&*partial, ": 1 key or value not decoded: schema 999999: not in the registry\n"] {
+        let misfits = format!(": {broken} keys or values not decoded: schema 25: ");
+        for message in [&*misfits, ": 1 key or value not decoded: schema 999999: not in the registry\n"] {
             assert_eq!(text.matches(message).count(), 1, "{command:?}: {text}");
         }
         // The keys of this topic are numbers of eight bytes.

@@ -120,13 +120,23 @@ pub trait Sink {
     }
 }
 
-/// Passes a key or value to a sink: up to its first fault, or nothing if there is no schema.
+/// Passes a key or value to a sink, up to a limit of kafkascope. Passes nothing if it has no schema, or doesn't fit it.
 pub fn emit<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mut S) -> Option<ValueProblem<'p>> {
+    value.misfit().or_else(|| emit_until_fault(value, sink))
+}
+
+/// Saves the pass that checks the data, for callers that can discard the result if [`is_misfit`] says so.
+fn emit_until_fault<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mut S) -> Option<ValueProblem<'p>> {
     match value.reading.schema {
         Ok(schema) if value.has_layout() => layout::emit(value, &schema.plan, sink),
         _ if value.is_packed() => value.problem(),
         _ => emit_data(value, sink),
     }
+}
+
+/// Whether the problem from [`emit_until_fault`] is one for which [`emit`] passes nothing.
+fn is_misfit(value: &SchemaValue<'_, '_>, problem: Option<&ValueProblem<'_>>) -> bool {
+    problem.is_some() && value.misfit().is_some()
 }
 
 fn emit_data<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mut S) -> Option<ValueProblem<'p>> {
@@ -144,7 +154,7 @@ fn emit_data<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mut S) ->
     let (plan, outline) = (&schema.plan, schema.outline());
     let (entry, decimal) = (Entry::Outside, Decimal::Outside);
     let mut mapper = Mapper { sink, plan, outline, entry, branch: None, branches: 0, decimal, fault: None };
-    value.walk(&mut mapper);
+    value.walk_until_fault(&mut mapper);
     let fault = mapper.fault.map(|fault| with_limit(fault, LENGTH_LIMIT));
     if is_record {
         sink.close(Container::Object);

@@ -76,7 +76,7 @@ pub use protobuf::WireType;
 pub(crate) use protobuf::{MessageTypes, raw_fields};
 pub use records::{BatchInfo, PlainRecord};
 pub use reporting::{format_path, path_in_text};
-pub use schema_value::{Reading, SchemaValue, ValueProblem};
+pub use schema_value::{Reading, SchemaValue, ValueProblem, ValueRemark};
 pub use secrets::SecretAccess;
 pub use secrets::client_id::{ClientId, Withheld, is_client_id};
 pub use secrets::evidence::{Circumstances, SecretEvidence};

@@ -5,6 +5,7 @@
 
 mod avro_plan;
 pub mod framing;
+pub mod headers;
 pub mod logical;
 mod lookups;
 pub(crate) mod proto_folder;

@@ -7,7 +7,8 @@ use kafkascope_base::units::{integer, write_byte_count};
 use kafkascope_protocol::datum::schemaless;
 use kafkascope_protocol::dissect::{Decoders, Format, NodeKind, Part, SchemaValue, Tree, ValueProblem};
 use kafkascope_protocol::protocol::Plan;
-use kafkascope_protocol::values::framing::{Framing, Marker, SchemaHeader, likely_id, message_name};
+use kafkascope_protocol::values::framing::{Framing, Marker, likely_id, message_name};
+use kafkascope_protocol::values::headers::{IdSpace, SchemaHeader};
 use kafkascope_protocol::values::schemaless::is_schemaless_plan;
 use kafkascope_protocol::wire;
 
@@ -94,9 +95,9 @@ pub(super) fn schema_note(tree: &Tree<'_>, frame: &[u8], index: usize, bytes: &[
     }
     // The name of a header comes before the length of its value.
     let name = tree.nodes().get(index.checked_sub(2)?).filter(|_| field.path.ends_with(".Headers.Value"))?;
-    let header = SchemaHeader::read(tree.bytes(frame, name.span), bytes)?;
-    let hint = if header.indexes.is_some() { hint } else { "" };
-    Some(format!("the {} has schema {}{hint}", header.part.name(), header.id))
+    let (part, header) = SchemaHeader::read(tree.bytes(frame, name.span), bytes)?;
+    let hint = if header.id_space == IdSpace::Global { "" } else { hint };
+    Some(format!("the {} has schema {}{hint}", part.name(), header.id))
 }
 
 /// Fills in a marker with these bytes.

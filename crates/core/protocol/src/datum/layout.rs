@@ -18,7 +18,7 @@ pub(super) fn emit<'p, S: Sink + ?Sized>(
 ) -> Option<ValueProblem<'p>> {
     sink.open(Container::Object);
     let mut mapper = Mapper { sink, plan, problem: None };
-    value.walk::<dyn Visitor>(&mut mapper);
+    value.walk_until_fault::<dyn Visitor>(&mut mapper);
     let problem = mapper.problem;
     sink.close(Container::Object);
     // Positions count from the start of the whole.

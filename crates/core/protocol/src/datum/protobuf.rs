@@ -24,7 +24,7 @@ pub(super) fn emit<'p, S: Sink + ?Sized>(
     let value = value.detached();
     let mut tree = Tree::default();
     tree.enter(Scope::Message, 0);
-    value.walk(&mut tree);
+    value.walk_until_fault(&mut tree);
     tree.leave(Scope::Message, value.span.len);
     let mut fault = tree.faults().first().map(|fault| with_limit(fault.clone(), NODE_LIMIT));
     if let Some(root) = value.root() {

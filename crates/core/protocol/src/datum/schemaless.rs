@@ -11,7 +11,7 @@ const MAX_LEVELS: usize = 32;
 
 pub(super) fn emit<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mut S) -> Option<ValueProblem<'p>> {
     let mut top = TopLevel { wire: WireType::Varint, fields: Vec::new(), fault: None };
-    value.walk::<dyn Visitor>(&mut top);
+    value.walk_until_fault::<dyn Visitor>(&mut top);
     message(top.fields.iter().map(|(number, wire, bytes)| (*number, *wire, bytes.as_slice())), 1, sink);
     value.problem_with(top.fault)
 }

@@ -11,11 +11,13 @@ use crate::json_text::{base64, close_bracket, float, integer, lossy_string};
 /// Beyond it, the JSON form is shown instead, without a note.
 const MAX_READABLE_DEPTH: u32 = 100;
 
-/// Writes a key or value as far as it can be decoded, which may be not at all.
+/// Writes a key or value like [`datum::emit`], which may be not at all.
 pub fn schema_value<'p>(out: &mut Vec<u8>, value: &SchemaValue<'_, 'p>) -> Option<ValueProblem<'p>> {
     let start = out.len();
-    let problem = datum::emit(value, &mut JsonSink::<false>::new(out));
-    if out.len() > start {
+    let problem = datum::emit_until_fault(value, &mut JsonSink::<false>::new(out));
+    if datum::is_misfit(value, problem.as_ref()) {
+        out.truncate(start);
+    } else if out.len() > start {
         // The comma.
         out.pop();
     }
@@ -36,7 +38,9 @@ impl SchemaValue<'_, '_> {
         let schema = self.reading.schema.ok()?;
         let is_envelope = || schema.ty == SchemaType::Json && datum::may_be_envelope(self.data().as_slice());
         (schema.may_have_readable_form() || self.has_layout() || is_envelope()).then_some(())?;
-        readable(|sink| drop(datum::emit(self, sink)))
+        let mut problem = None;
+        let text = readable(|sink| problem = datum::emit_until_fault(self, sink));
+        if datum::is_misfit(self, problem.as_ref()) { None } else { text }
     }
 }
 

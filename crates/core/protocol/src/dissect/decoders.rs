@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use crate::record_schemas::registry::Registry;
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units::counted;
 
+use super::ValueRemark;
 use super::format::{FORMATS, Format};
 use crate::protocol::Plan;
 use crate::values::framing::RecordPart;
@@ -20,12 +22,16 @@ pub struct Decoders {
     rules: Vec<Rule>,
     header_rules: Vec<HeaderRule>,
     lookups: Option<Arc<Lookups>>,
-    apicurio: Option<Arc<Failure>>,
+    global_ids: Option<Arc<Failure>>,
+    /// Whether one of Apicurio's content ids was looked up.
+    has_content_ids: Arc<AtomicBool>,
     patience: Patience,
     /// Keys and values that seem to have a schema id, although there is no registry.
     likely_ids: Tally,
-    /// Keys and values with a [remark](super::SchemaValue::remark).
-    remarks: Tally,
+    /// Keys and values with [`ValueRemark::AvroJson`].
+    avro_json: Tally,
+    /// Keys and values with another [`ValueRemark`].
+    doubtful_messages: Tally,
     impatient: OnceLock<Box<Self>>,
 }
 
@@ -145,9 +151,8 @@ impl Decoders {
     pub fn set_registry(&mut self, registry: Arc<dyn Registry>) {
         self.impatient.take();
         self.lookups = Some(Lookups::new(registry));
-        // Apicurio's own ids differ from those that it serves to Confluent's clients, so they would find wrong schemas.
-        let reason = "framing of Apicurio 2, whose ids --registry can't look up; use --decode".into();
-        self.apicurio = Some(Arc::new(Failure { kind: FailureKind::OtherFraming, reason, tally: Tally::new() }));
+        let reason = "an id of Apicurio that --registry can't look up; use --decode".into();
+        self.global_ids = Some(Arc::new(Failure { kind: FailureKind::OtherFraming, reason, tally: Tally::new() }));
     }
 
     /// The same decoders, with another limit on waiting for the registry.
@@ -198,9 +203,12 @@ impl Decoders {
         &self.likely_ids
     }
 
-    /// Counts keys and values with a [remark](super::SchemaValue::remark).
-    pub fn remarks(&self) -> &Tally {
-        &self.remarks
+    /// Counts keys and values with this kind of remark.
+    pub fn remarks(&self, remark: ValueRemark<'_>) -> &Tally {
+        match remark {
+            ValueRemark::AvroJson => &self.avro_json,
+            ValueRemark::NoIndexes(_) | ValueRemark::OtherMessage { .. } => &self.doubtful_messages,
+        }
     }
 
     /// Describes what wasn't decoded so far: one message for each reason, with a count.
@@ -213,10 +221,12 @@ impl Decoders {
                 problems.entry(key).or_default().add(name, count);
             }
         };
-        let misfit = ("decoded only in part", "the data doesn't fit");
+        let misfit = ("not decoded", "the data doesn't fit");
         let refusal = ("decoded only in part", "the data exceeds a limit of kafkascope");
-        add(("may have wrong fields", "the framing selects another Protobuf message, or none"), None, &self.remarks);
-        if let Some(Failure { reason, tally, .. }) = self.apicurio() {
+        let doubt = ("may have wrong fields", "the framing selects another Protobuf message, or none");
+        add(doubt, None, &self.doubtful_messages);
+        add(("shown as written", "JSON text instead of binary Avro"), None, &self.avro_json);
+        if let Some(Failure { reason, tally, .. }) = self.global_ids() {
             add(("not decoded", &**reason), None, tally);
         }
         let mut counted_schemas = std::collections::HashSet::new();
@@ -235,6 +245,10 @@ impl Decoders {
             }
         }
         let mut choices = BTreeSet::new();
+        if self.has_content_ids.load(Ordering::Relaxed) {
+            let text = "headers name schemas by content id, so the registry must be Apicurio's, without legacy id mode";
+            choices.insert(text.to_owned());
+        }
         for rule in &self.rules {
             if let Decoder::Schema(schema, name, _) = &rule.decoder {
                 add(misfit, Some(name.to_string()), &schema.misfits);
@@ -276,9 +290,16 @@ impl Decoders {
         found.map(|(_, rule)| rule.format)
     }
 
-    /// Why the registry, if there is one, isn't asked for the ids of Apicurio 2.
-    pub(super) fn apicurio(&self) -> Option<&Failure> {
-        self.apicurio.as_deref()
+    /// Why the registry, if there is one, isn't asked for Apicurio's global ids.
+    pub(super) fn global_ids(&self) -> Option<&Failure> {
+        self.global_ids.as_deref()
+    }
+
+    /// Notes that a content id is looked up. No answer of a registry shows whether it serves such ids.
+    pub(super) fn note_content_id(&self) {
+        if !self.has_content_ids.load(Ordering::Relaxed) {
+            self.has_content_ids.store(true, Ordering::Relaxed);
+        }
     }
 
     /// Asks the registry, if there is one.

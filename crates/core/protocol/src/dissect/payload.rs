@@ -14,7 +14,8 @@ use super::topic_schemas::TopicSchemas;
 use super::walk::{Halt, Walker};
 use super::{DecodeOptions, Format, Member, NullVisitor, Part, RequestHead, SchemaValue, Scope, Span, Value, Visitor};
 use crate::protocol::{Catalog, Field, FieldRole, PayloadSchema, Plan, Prefix, SchemaKind, Side, TopicFormat, Type};
-use crate::values::framing::{RecordPart, SchemaHeader, likely_id};
+use crate::values::framing::{RecordPart, likely_id};
+use crate::values::headers::SchemaHeader;
 use crate::wire::{self, Bytes};
 
 impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {

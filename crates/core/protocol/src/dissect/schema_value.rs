@@ -22,9 +22,11 @@ use crate::values::schemaless::is_schemaless;
 use crate::values::{Failure, FailureKind, RecordSchema, Tally};
 use crate::wire::{self, Bytes};
 
-/// Why the fields of a key or value may be wrong, although it is decoded completely.
+/// What readers have to know about a key or value, although it is decoded completely.
 #[derive(Debug, Clone, Copy)]
-pub enum Remark<'p> {
+pub enum ValueRemark<'p> {
+    /// The schema is Avro's, but the data is JSON text.
+    AvroJson,
     /// No indexes select a Protobuf message, so it is decoded as this one.
     NoIndexes(&'p Struct),
     /// A rule forces a Protobuf message, but the framing selects another one, which the schema may not have.
@@ -36,9 +38,10 @@ pub enum Remark<'p> {
     },
 }
 
-impl fmt::Display for Remark<'_> {
+impl fmt::Display for ValueRemark<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::AvroJson => f.write_str("JSON text instead of binary Avro"),
             Self::NoIndexes(root) => write!(f, "no message indexes, as from KafkaJS; decoded as {}", root.name),
             Self::OtherMessage { forced, selected } => {
                 let selected = selected.map_or("another message", |selected| &selected.name);
@@ -200,11 +203,16 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
 
     /// What readers of its fields have to know.
     #[inline]
-    pub fn remark(&self) -> Option<Remark<'p>> {
-        self.data_schema().filter(|schema| schema.ty == SchemaType::Protobuf).and_then(|schema| self.doubt(schema))
+    pub fn remark(&self) -> Option<ValueRemark<'p>> {
+        let schema = self.data_schema()?;
+        match schema.ty {
+            SchemaType::Protobuf => self.doubt(schema),
+            SchemaType::Json if schema.is_avro_json() => Some(ValueRemark::AvroJson),
+            _ => None,
+        }
     }
 
-    fn doubt(&self, schema: &'p RecordSchema) -> Option<Remark<'p>> {
+    fn doubt(&self, schema: &'p RecordSchema) -> Option<ValueRemark<'p>> {
         let Reading { framing, selected, shape, .. } = self.reading;
         if let Shape::Wrapped(_) = shape {
             let mut first = FirstRemark(None);
@@ -218,13 +226,13 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
         }
         match (selection.root, selection.marker) {
             _ if selected.is_some() && matches!(framing, Framing::Id(_) | Framing::Guid(_)) => {
-                Some(Remark::NoIndexes(forced))
+                Some(ValueRemark::NoIndexes(forced))
             }
             _ if is_schemaless(forced) => None,
             (Some(root), _) if std::ptr::eq(root, forced) => None,
             // An unknown index isn't a conflict: the user's file may have fewer messages than the producer's.
             (Some(_), _) | (None, Some((Marker::MessageName, _))) => {
-                Some(Remark::OtherMessage { forced, selected: selection.root })
+                Some(ValueRemark::OtherMessage { forced, selected: selection.root })
             }
             (None, _) => None,
         }
@@ -237,10 +245,25 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
 
     /// Decodes the data only to see whether it fits.
     pub fn problem(&self) -> Option<ValueProblem<'p>> {
-        let mut first = FirstFault(None);
         // Deserializers leave an `Any` packed, and its type in the registry may be of another version.
-        Self { reading: Reading { decoders: None, ..self.reading }, ..*self }.walk(&mut first);
+        Self { reading: Reading { decoders: None, ..self.reading }, ..*self }.problem_with_any()
+    }
+
+    fn problem_with_any(&self) -> Option<ValueProblem<'p>> {
+        let mut first = FirstFault(None);
+        self.walk_until_fault(&mut first);
         self.problem_with(first.0)
+    }
+
+    /// The problem for which fields are left out: the data doesn't fit its schema, also in an `Any`. A limit of
+    /// kafkascope is no such problem.
+    pub(crate) fn misfit(&self) -> Option<ValueProblem<'p>> {
+        let schema = self.data_schema()?;
+        // JSON text is checked as a whole before any of it is reported.
+        if schema.ty == SchemaType::Json && !self.has_layout() {
+            return None;
+        }
+        self.problem_with_any().filter(ValueProblem::breaks_consumers)
     }
 
     /// The problem of a walk with this first fault.
@@ -264,7 +287,23 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
 
     /// Reports the framing and the fields to a visitor, without a scope around them. Their spans cover the bytes
     /// exactly once. Without a schema, it reports nothing.
+    ///
+    /// Data that doesn't fit has its fault instead of fields. It may be of another schema or format, so the fields
+    /// before the fault could be invented too.
     pub fn walk<V: Visitor<'p> + ?Sized>(&self, visitor: &mut V) {
+        match self.misfit() {
+            Some(ValueProblem::Data { fault, .. }) => self.walk_with(visitor, Some(&fault)),
+            _ => self.walk_with(visitor, None),
+        }
+    }
+
+    /// Like [`SchemaValue::walk`], but also reports the fields of data that doesn't fit. Callers must not show those.
+    #[inline]
+    pub(crate) fn walk_until_fault<V: Visitor<'p> + ?Sized>(&self, visitor: &mut V) {
+        self.walk_with(visitor, None);
+    }
+
+    fn walk_with<V: Visitor<'p> + ?Sized>(&self, visitor: &mut V, misfit: Option<&Fault>) {
         let Ok(schema) = self.reading.schema else { return };
         if let Shape::Wrapped(wrapped) = self.reading.shape {
             return self.walk_layout(wrapped, visitor);
@@ -276,11 +315,11 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
         let mut input = Bytes::at(self.bytes, self.start());
         if walker.framing(&mut input, self.reading.framing, schema).is_ok() {
             match (self.inflated, self.reading.shape) {
-                (Some(inflated), _) => walker.compressed_data(&mut input, inflated, self.reading, schema),
+                (Some(inflated), _) => walker.compressed_data(&mut input, inflated, self.reading, schema, misfit),
                 (_, Shape::Other(name)) => {
                     walker.value_fault("content", "bytes", walker.rest_span(input), ValueFault::OtherFormat(name));
                 }
-                _ => walker.data(&mut input, self.reading, schema),
+                _ => walker.data(&mut input, self.reading, schema, misfit),
             }
         }
         walker.emit_rest(&mut input, Part::Undecoded);
@@ -319,7 +358,7 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
     }
 }
 
-struct FirstRemark<'p>(Option<Remark<'p>>);
+struct FirstRemark<'p>(Option<ValueRemark<'p>>);
 
 impl<'p> Visitor<'p> for FirstRemark<'p> {
     fn schema_value(&mut self, _: Member<'p>, value: &SchemaValue<'_, 'p>) {
@@ -331,7 +370,7 @@ struct FirstFault(Option<Fault>);
 
 impl<'p> Visitor<'p> for FirstFault {
     fn schema_value(&mut self, _: Member<'p>, value: &SchemaValue<'_, 'p>) {
-        value.walk(self);
+        value.walk_until_fault(self);
     }
 
     fn fault(&mut self, fault: &Fault) {
@@ -374,6 +413,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         (buffer, bytes, result): InflatedValue<'_>,
         reading: Reading<'p>,
         schema: &'p RecordSchema,
+        misfit: Option<&Fault>,
     ) {
         let at = self.rest_span(*input);
         self.visitor.part(Part::Compressed(Codec::ZLIB), at);
@@ -389,14 +429,14 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         self.visitor.inflated(bytes);
         self.visitor.enter(scope, 0);
         let mut inside = Bytes::new(bytes);
-        self.data(&mut inside, reading, schema);
+        self.data(&mut inside, reading, schema, misfit);
         self.visitor.leave(scope, inside.offset());
         self.buffer = outer;
     }
 
-    /// Decodes all of the input.
+    /// Decodes all of the input, unless it is known not to fit.
     #[inline]
-    fn data(&mut self, input: &mut Bytes<'_>, reading: Reading<'p>, schema: &'p RecordSchema) {
+    fn data(&mut self, input: &mut Bytes<'_>, reading: Reading<'p>, schema: &'p RecordSchema, misfit: Option<&Fault>) {
         let selection = reading.select(schema, *input);
         let (root, marker) = (selection.applied(schema), selection.marker);
         let mut at = self.span(input.offset(), *input);
@@ -404,6 +444,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             at = self.marker(input, marker, size as usize);
         } else if reading.selected.is_none() {
             schema.note_default_root();
+        }
+        if let Some(fault) = misfit {
+            return self.skip_misfit(input, fault);
         }
         let result = match (root, schema.ty) {
             (None, _) => Err(self.value_fault("message", "index", at, ValueFault::NoMessage)),
@@ -415,6 +458,21 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         };
         if result.is_ok() && !input.is_empty() {
             self.value_fault("rest", "bytes", self.rest_span(*input), ValueFault::Extra(input.len() as u32));
+        }
+        self.emit_rest(input, Part::Undecoded);
+    }
+
+    /// Reports the input as undecoded bytes, with the fault between them.
+    #[cold]
+    fn skip_misfit(&mut self, input: &mut Bytes<'_>, fault: &Fault) {
+        // A fault of the compression around the input has been reported.
+        if fault.span.buffer == self.buffer {
+            let (mut before, rest) = input.split(fault.span.start.saturating_sub(input.offset()) as usize);
+            self.emit_rest(&mut before, Part::Undecoded);
+            // No fields around the fault show where it is.
+            let name = if fault.path.is_empty() { &fault.name } else { &fault.path };
+            self.visitor.fault(&Fault { name: name.clone(), ..fault.clone() });
+            *input = rest;
         }
         self.emit_rest(input, Part::Undecoded);
     }

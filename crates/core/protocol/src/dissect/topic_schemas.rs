@@ -9,7 +9,7 @@ use arrayvec::ArrayString;
 use super::decoders::{Decoders, Formats};
 use super::format::Format;
 use super::schema_value::layout::Candidates;
-use crate::values::framing::{RecordPart, SchemaHeader, message_header};
+use crate::values::framing::RecordPart;
 use crate::values::{Failure, FailureKind, Query, RecordSchema};
 
 /// What is known about the keys and values of a topic within one message.
@@ -47,8 +47,11 @@ impl Decoders {
         match self.look_up(&Query { id: None, subject: subject(topic, part), is_guess: false }) {
             None => Ok(false),
             Some(Ok(_)) => Ok(true),
-            Some(Err(failure)) if failure.kind == FailureKind::Missing => Ok(false),
-            Some(Err(failure)) => Err(failure),
+            Some(Err(failure)) => match failure.kind {
+                FailureKind::Missing => Ok(false),
+                FailureKind::Encrypted | FailureKind::Transformed => Ok(true),
+                _ => Err(failure),
+            },
         }
     }
 }
@@ -102,21 +105,4 @@ impl<'p> TopicSchemas<'p> {
     fn part(&mut self, part: RecordPart) -> &mut PartSchemas<'p> {
         if part == RecordPart::Key { &mut self.key } else { &mut self.value }
     }
-}
-
-/// The headers of a record that name the schemas of its key and value. Like Java's clients, takes the last ones.
-#[inline]
-pub(super) fn schema_headers<'b>(
-    headers: impl Iterator<Item = (&'b [u8], Option<&'b [u8]>)>,
-) -> [Option<SchemaHeader<'b>>; 2] {
-    let [mut key, mut value] = [None; 2];
-    let [mut key_message, mut value_message] = [None; 2];
-    for (name, bytes) in headers {
-        if let Some(header) = SchemaHeader::read(name, bytes.unwrap_or_default()) {
-            *(if header.part == RecordPart::Key { &mut key } else { &mut value }) = Some(header);
-        } else if let Some(part) = message_header(name) {
-            *(if part == RecordPart::Key { &mut key_message } else { &mut value_message }) = bytes;
-        }
-    }
-    [(key, key_message), (value, value_message)].map(|(header, message)| Some(SchemaHeader { message, ..header? }))
 }

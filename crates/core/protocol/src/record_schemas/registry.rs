@@ -48,8 +48,19 @@ pub struct Registered {
     pub text: String,
     /// Other schemas that it uses.
     pub references: Vec<Reference>,
-    /// A rule of its data contract encrypts all bytes after the id.
-    pub is_encrypted: bool,
+    /// What the rules of its data contract make of all bytes after the id.
+    pub payload: Payload,
+}
+
+/// What a serializer writes after the id. Confluent's encoding rules replace the data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Payload {
+    /// Data of the schema.
+    Plain,
+    /// The result of `ENCRYPT_PAYLOAD`.
+    Encrypted,
+    /// The result of a rule that the application defines.
+    Transformed,
 }
 
 /// A schema that another one uses.

@@ -214,54 +214,6 @@ impl RecordPart {
     }
 }
 
-/// A header that names the schema of a record's key or value.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SchemaHeader<'b> {
-    /// What it is about.
-    pub part: RecordPart,
-    /// The schema.
-    pub id: SchemaId,
-    /// In Confluent's headers: the bytes after the id. `None` in Apicurio's, whose ids differ from those that it
-    /// serves to Confluent's clients.
-    pub indexes: Option<&'b [u8]>,
-    /// The name of a Protobuf message, from another of Apicurio's headers: see [`message_header`].
-    pub message: Option<&'b [u8]>,
-}
-
-impl<'b> SchemaHeader<'b> {
-    /// Reads a header. `None` if it is about something else, or invalid.
-    #[inline]
-    pub fn read(name: &[u8], value: &'b [u8]) -> Option<Self> {
-        let confluent = |part| match Framing::read(value) {
-            framing @ (Framing::Id(_) | Framing::Guid(_)) => {
-                Some(Self { part, id: framing.id()?, indexes: value.get(framing.size()..), message: None })
-            }
-            _ => None,
-        };
-        let apicurio = |part| {
-            let id = SchemaId::Number(u64::from_be_bytes(value.try_into().ok()?));
-            Some(Self { part, id, indexes: None, message: None })
-        };
-        match name {
-            b"__key_schema_id" => confluent(RecordPart::Key),
-            b"__value_schema_id" => confluent(RecordPart::Value),
-            b"apicurio.key.globalId" | b"apicurio.key.contentId" => apicurio(RecordPart::Key),
-            b"apicurio.value.globalId" | b"apicurio.value.contentId" => apicurio(RecordPart::Value),
-            _ => None,
-        }
-    }
-}
-
-/// The part of a record whose Protobuf message Apicurio names in a header with this name.
-#[inline]
-pub fn message_header(name: &[u8]) -> Option<RecordPart> {
-    match name {
-        b"apicurio.protobuf.type.key" => Some(RecordPart::Key),
-        b"apicurio.protobuf.type" => Some(RecordPart::Value),
-        _ => None,
-    }
-}
-
 /// Confluent's path to a Protobuf message: a count and that many indexes. The count 0 stands for the path `[0]`.
 pub fn message_indexes(input: Bytes<'_>) -> Parsed<'_, impl Iterator<Item = i32>> {
     /// Messages aren't nested deeper.

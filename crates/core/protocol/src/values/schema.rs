@@ -33,6 +33,8 @@ pub struct RecordSchema {
     standard_root: Option<StructId>,
     /// The user has named the Protobuf message. Positions in the user's file may differ from the producer's.
     is_pinned: bool,
+    /// See [`RecordSchema::avro_json`].
+    is_avro_json: bool,
     fingerprint: Option<u64>,
     messages: Messages,
     /// The types of Kafka Connect in a JSON Schema.
@@ -122,6 +124,19 @@ impl RecordSchema {
         &JSON
     }
 
+    /// Stands in for an Avro schema if the data is in the JSON encoding. That text is shown as it was written.
+    pub(crate) fn avro_json() -> &'static Self {
+        static JSON: LazyLock<RecordSchema> =
+            LazyLock::new(|| RecordSchema { is_avro_json: true, ..RecordSchema::json() });
+        &JSON
+    }
+
+    /// Whether this is [`RecordSchema::avro_json`].
+    #[inline]
+    pub(crate) fn is_avro_json(&self) -> bool {
+        self.is_avro_json
+    }
+
     /// Reads an `.avsc` file, or the type in it with a `name`. Types that it doesn't define come from its folder.
     pub fn avro_file(path: &Path, name: Option<&str>) -> Result<Self, String> {
         Self::of_avro(&avro::read_file(path, name)?).map_err(|error| format!("{}: {error}", path.display()))
@@ -143,6 +158,7 @@ impl RecordSchema {
             root,
             standard_root: None,
             is_pinned: false,
+            is_avro_json: false,
             fingerprint: None,
             messages: Messages::default(),
             outline: None,

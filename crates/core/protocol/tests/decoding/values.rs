@@ -6,6 +6,7 @@ mod limits;
 mod lookups;
 mod mapping;
 mod random;
+mod registries;
 mod schemaless;
 
 use std::sync::LazyLock;
@@ -29,6 +30,8 @@ struct Decoded {
     note: Option<String>,
     /// Size of the tree.
     nodes: usize,
+    /// The tree as text.
+    tree: String,
 }
 
 impl Decoded {
@@ -105,7 +108,7 @@ fn first_value(decoders: &Decoders, batches: &[u8]) -> Decoded {
     let record = &serde_json::from_str::<Value>(&json).unwrap()[0]["records"][0];
     assert!(record.is_object(), "{json}");
     let note = record["_decodeNotes"]["value"].as_str().map(str::to_owned);
-    Decoded { json: record["_decoded"].get("value").cloned(), note, nodes: tree.nodes().len() }
+    Decoded { json: record["_decoded"].get("value").cloned(), note, nodes: tree.nodes().len(), tree: text }
 }
 
 fn varint(mut number: u64) -> Vec<u8> {

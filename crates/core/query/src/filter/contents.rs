@@ -337,8 +337,8 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
             if matches!(problem, ValueProblem::Schema(_, failure) if failure.kind == FailureKind::Encrypted) {
                 self.unsearched.get_or_insert(Unsearched::Encrypted);
             }
-        } else if let Some(decoders) = value.remark().and(self.evaluation.decoding.decoders) {
-            decoders.remarks().add_filtered();
+        } else if let Some((remark, decoders)) = value.remark().zip(self.evaluation.decoding.decoders) {
+            decoders.remarks(remark).add_filtered();
         }
     }
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use kafkascope_protocol::datum::may_be_envelope;
 use kafkascope_protocol::dissect::{
-    self, BatchInfo, DecodeOptions, DecodedValue, Decoders, Fault, FaultKind, FaultSummary, Format, Member, Nesting,
-    Part, PlainRecord, SchemaValue, Scope, Span, TopicNames, Value, Visitor, Withheld, dissect, uuid_text,
+    self, BatchInfo, DecodeOptions, DecodedValue, Fault, FaultKind, FaultSummary, Format, Member, Nesting, Part,
+    PlainRecord, SchemaValue, Scope, Span, TopicNames, Value, Visitor, Withheld, dissect, uuid_text,
 };
 use kafkascope_protocol::protocol::{Field, Meaning, Plan, Side};
 use kafkascope_protocol::values::Tally;
@@ -226,7 +226,7 @@ impl<'p> Reader<'_, '_, 'p> {
             note: problem.as_ref().map(ToString::to_string).or_else(|| remark.map(|remark| remark.to_string())),
         };
         self.tallies.extend(problem.map(|problem| problem.tally()));
-        self.tallies.extend(remark.and(self.options.decoders).map(Decoders::remarks));
+        self.tallies.extend(self.options.decoders.zip(remark).map(|(decoders, remark)| decoders.remarks(remark)));
     }
 
     /// Starts to write a payload as JSON, if it is the key or value of a record, or else a scope in one.

@@ -201,7 +201,7 @@ impl JsonWriter<'_, '_> {
             member(notes, json_key, &problem.to_string());
             notes.push(b',');
         } else if let Some(remark) = value.remark() {
-            self.decoding.decoders.iter().for_each(|decoders| decoders.remarks().add());
+            self.decoding.decoders.iter().for_each(|decoders| decoders.remarks(remark).add());
             member(notes, json_key, &remark.to_string());
             notes.push(b',');
         }

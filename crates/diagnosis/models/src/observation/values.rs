@@ -5,7 +5,7 @@ use std::sync::Arc;
 use kafkascope_base::text::display_text;
 use kafkascope_protocol::dissect::{
     BatchInfo, DecodeOptions, Fault, FaultKind, Format, Member, Nesting, SchemaValue, Scope, Span, Value, ValueFault,
-    ValueProblem, Visitor, dissect, topic_name,
+    ValueProblem, ValueRemark, Visitor, dissect, topic_name,
 };
 use kafkascope_protocol::protocol::{Meaning, Side};
 use kafkascope_protocol::record_schemas::registry::{SchemaId, SchemaType};
@@ -52,7 +52,7 @@ pub struct Counts {
     pub decoded: u64,
     /// Eight bytes that may be a number, or a schema id with data.
     pub ambiguous: u64,
-    /// Those with [`Defect::Unframed`] that name their schema as Apicurio 2 does.
+    /// Those with an id of Apicurio that can't be looked up.
     pub apicurio: u64,
     defects: [u64; Defect::ALL.len()],
 }
@@ -77,6 +77,8 @@ pub enum Defect {
     Unframed,
     /// The registry doesn't have its schema.
     UnknownSchema,
+    /// JSON text follows the id of an Avro schema, which is only wrong if others are binary.
+    Json,
 }
 
 /// Why a key or value can't be judged.
@@ -84,6 +86,8 @@ pub enum Defect {
 pub enum Obstacle {
     /// The registry doesn't answer, or the schema is invalid. With the reason, escaped.
     NoSchema(String),
+    /// A rule of the schema encrypts or changes the data. With the reason, escaped.
+    EncodingRule(String),
     /// One of the decoder's own limits.
     Limit,
 }
@@ -108,7 +112,7 @@ pub enum Detail {
     NotScalar(Format, u32),
     Empty,
     NoId,
-    Apicurio,
+    Json,
     /// The bytes may be no GUID but contents, so they aren't kept.
     UnknownGuid,
     UnknownSchema(SchemaId),
@@ -119,8 +123,7 @@ pub enum Detail {
 pub struct Misfit {
     /// The id or type of the schema; `None` for plain JSON.
     pub schema: Option<String>,
-    /// The schema is the user's, whichever one the record names.
-    pub is_of_rule: bool,
+    pub doubt: Option<Doubt>,
     pub byte: u32,
     /// The position is in the decompressed data of the key or value.
     pub is_inflated: bool,
@@ -128,15 +131,27 @@ pub struct Misfit {
     pub expected: String,
 }
 
+/// Why consumers may be able to read data that doesn't fit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Doubt {
+    /// The schema is the user's, whichever one the record names.
+    Rule,
+    /// The number in a header is Apicurio's content id, which not all registries serve.
+    ContentId,
+    /// Only Confluent's deserializers need the message indexes of Protobuf.
+    NoIndexes,
+}
+
 impl Defect {
-    pub const ALL: [Self; 3] = [Self::Misfit, Self::Unframed, Self::UnknownSchema];
+    pub const ALL: [Self; 4] = [Self::Misfit, Self::Unframed, Self::UnknownSchema, Self::Json];
 }
 
 impl Detail {
     pub fn defect(&self) -> Defect {
         match self {
             Self::Misfit(_) | Self::NotScalar(..) => Defect::Misfit,
-            Self::Empty | Self::NoId | Self::Apicurio | Self::UnknownGuid => Defect::Unframed,
+            Self::Empty | Self::NoId | Self::UnknownGuid => Defect::Unframed,
+            Self::Json => Defect::Json,
             Self::UnknownSchema(_) => Defect::UnknownSchema,
         }
     }
@@ -274,46 +289,50 @@ impl Reader<'_> {
         }
     }
 
-    fn examine(&mut self, member: Member<'_>, value: &SchemaValue<'_, '_>) {
-        let (Some(part), Some(batch)) = (self.record_part(member), &mut self.batch) else { return };
-        let Some(problem) = value.problem() else {
-            let Some(schema) = value.data_schema() else {
-                if value.data_format().is_some() {
-                    batch.counts(part).decoded += 1;
-                } else if let Some(data) = value.layout_data() {
-                    self.add_unframed(part, data, value.span);
-                }
-                return;
-            };
-            let is_of_rule = || self.options.decoders.is_some_and(|decoders| decoders.is_of_rule(schema));
-            // With a schema of the registry, only missing indexes cause a remark.
-            if value.remark().is_none() || is_of_rule() {
+    /// Counts a key or value that is decoded completely.
+    fn examine_fitting(&mut self, part: RecordPart, value: &SchemaValue<'_, '_>) {
+        let Some(batch) = &mut self.batch else { return };
+        let Some(schema) = value.data_schema() else {
+            if value.data_format().is_some() {
                 batch.counts(part).decoded += 1;
-                return;
+            } else if let Some(data) = value.layout_data() {
+                self.add_unframed(part, data, value.span);
             }
-            return self.add(part, Defect::Misfit, value.span, || {
+            return;
+        };
+        let is_of_rule = || self.options.decoders.is_some_and(|decoders| decoders.is_of_rule(schema));
+        match value.remark() {
+            // A header tells deserializers the encoding of each record.
+            Some(ValueRemark::AvroJson) if !matches!(value.reading.framing, Framing::Header(_)) => {
+                self.add(part, Defect::Json, value.span, || Detail::Json);
+            }
+            Some(ValueRemark::NoIndexes(_)) if !is_of_rule() => self.add(part, Defect::Misfit, value.span, || {
                 Detail::Misfit(Box::new(Misfit {
                     schema: value.schema_name(),
-                    is_of_rule: false,
+                    doubt: Some(Doubt::NoIndexes),
                     byte: value.reading.framing.size() as u32,
                     is_inflated: false,
                     field: String::new(),
                     expected: "the message indexes that Confluent's deserializers need".to_owned(),
                 }))
-            });
-        };
+            }),
+            _ => batch.counts(part).decoded += 1,
+        }
+    }
+
+    fn examine(&mut self, member: Member<'_>, value: &SchemaValue<'_, '_>) {
+        let (Some(part), Some(batch)) = (self.record_part(member), &mut self.batch) else { return };
+        let Some(problem) = value.problem() else { return self.examine_fitting(part, value) };
         match &problem {
             ValueProblem::Schema(id, failure) => match failure.kind {
                 FailureKind::Missing => {
                     self.add(part, Defect::UnknownSchema, value.span, || Detail::UnknownSchema(*id));
                 }
                 FailureKind::WrongGuess => self.add(part, Defect::Unframed, value.span, || Detail::UnknownGuid),
-                FailureKind::OtherFraming => {
-                    batch.counts(part).apicurio += 1;
-                    self.add(part, Defect::Unframed, value.span, || Detail::Apicurio);
-                }
-                FailureKind::Invalid | FailureKind::Encrypted => {
-                    self.skip(Obstacle::NoSchema(escaped(&problem.to_string())));
+                FailureKind::OtherFraming => batch.counts(part).apicurio += 1,
+                FailureKind::Invalid => self.skip(Obstacle::NoSchema(escaped(&problem.to_string()))),
+                FailureKind::Encrypted | FailureKind::Transformed => {
+                    self.skip(Obstacle::EncodingRule(escaped(&problem.to_string())));
                 }
                 FailureKind::Unavailable | FailureKind::Pending => {
                     self.skip(Obstacle::NoSchema(escaped(&failure.reason)));
@@ -327,12 +346,18 @@ impl Reader<'_> {
                     SchemaType::Json => None,
                     _ => value.root().or(schema.root()).map(|root| escaped(&root.name)),
                 };
+                let doubt = match value.reading.framing {
+                    _ if is_of_rule => Some(Doubt::Rule),
+                    // Confluent's serializers put GUIDs into headers, and JSON text is read without a schema.
+                    Framing::Header(SchemaId::Number(_)) if value.remark().is_none() => Some(Doubt::ContentId),
+                    _ => None,
+                };
                 // Missing bytes have no place that could be shown.
                 let span = if *is_inflated || fault.span.len == 0 { value.span } else { fault.span };
                 self.add(part, Defect::Misfit, span, || {
                     Detail::Misfit(Box::new(Misfit {
                         schema: name(),
-                        is_of_rule,
+                        doubt,
                         byte: *byte,
                         is_inflated: *is_inflated,
                         field: escaped(&fault.path),

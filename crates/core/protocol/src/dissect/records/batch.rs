@@ -8,13 +8,13 @@ use crate::dissect::container::Compression;
 use crate::dissect::decoders::Formats;
 use crate::dissect::header_formats::known_format;
 use crate::dissect::state::{Alignment, SecretPolicy, ValueSchema};
-use crate::dissect::topic_schemas::schema_headers;
 use crate::dissect::walk::{Halt, Walker};
 use crate::dissect::{
     Codec, CodecFraming, DecodeOptions, FaultKind, Member, Nesting, Part, SchemaValue, Scope, Span, Value, Visitor,
 };
 use crate::protocol::{Field, Plan};
 use crate::values::framing::RecordPart;
+use crate::values::headers::SchemaHeader;
 use crate::wire::batch::{BatchHeader, batch_header};
 use crate::wire::{self, Bytes, WireErrorKind};
 
@@ -157,7 +157,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
 
     #[inline(never)]
     fn schema_record(&mut self, record: &PlainRecord<'_>) -> bool {
-        let [key_header, value_header] = schema_headers(record.headers());
+        let [key_header, value_header] = SchemaHeader::of_record(record.headers());
         let mut read = |part, header, bytes: Option<_>| {
             Some(SchemaValue::alone(self.schemas.as_mut()?.read(part, None, header, bytes?)?, bytes?))
         };
@@ -221,7 +221,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         };
         // They come after the key and the value that they are about.
         let [key_header, value_header] =
-            if self.schemas.is_some() { schema_headers(headers_of(*input)) } else { [None; 2] };
+            if self.schemas.is_some() { SchemaHeader::of_record(headers_of(*input)) } else { [None; 2] };
         self.value(input, list.layout, Member::Field(attributes), false)?;
         let since = self.varlong(input, timestamp_delta)?;
         let start = input.offset();

@@ -5,8 +5,9 @@ use crate::record_schemas::registry::SchemaType;
 use super::SchemaValue;
 use super::layout::RecordLayout;
 use crate::dissect::{Decoders, Fault, FaultKind, Format, Part, Span, Visitor};
-use crate::protocol::Struct;
-use crate::values::framing::{Framing, Marker, SchemaHeader, delimited, message_indexes, message_name, other_format};
+use crate::protocol::{Form, Struct};
+use crate::values::framing::{Framing, Marker, delimited, message_indexes, message_name, other_format};
+use crate::values::headers::SchemaHeader;
 use crate::values::{Failure, RecordSchema};
 use crate::wire::{self, Bytes};
 
@@ -83,7 +84,12 @@ impl<'p> Reading<'p> {
         Self { framing, schema, selected, shape: Shape::Data, decoders: None }
     }
 
-    /// Finds the framing for the user's schema. Data without one can start like a prefix, so both readings are tried.
+    /// Avro data in its JSON encoding, which Apicurio's serializers can write.
+    pub(in crate::dissect) fn avro_json(framing: Framing) -> Self {
+        Self::new(framing, Ok(RecordSchema::avro_json()), None)
+    }
+
+    /// Finds the framing for a known schema. Data without one can start like a prefix, so both readings are tried.
     pub(in crate::dissect) fn given(schema: &'p RecordSchema, header: Option<SchemaHeader<'_>>, bytes: &[u8]) -> Self {
         let read = |framing, indexes: Option<&[u8]>| {
             let reading = Self::new(framing, Ok(schema), indexes);
@@ -94,6 +100,9 @@ impl<'p> Reading<'p> {
             }
         };
         if let Some(header) = header {
+            if header.is_json && schema.ty == SchemaType::Avro {
+                return Self::avro_json(Framing::Header(header.id));
+            }
             let reading = read(Framing::Header(header.id), header.indexes);
             // Apicurio 3 also has the name before the data.
             if let Some(name) = header.message
@@ -128,12 +137,15 @@ impl<'p> Reading<'p> {
         Self { framing, schema: Ok(&wrapped.layout.schema), selected, shape: Shape::Wrapped(wrapped), decoders: None }
     }
 
-    /// Another reading if the data doesn't fit, but is packed in a way that no prefix announces.
+    /// Another reading if the data doesn't fit, but is packed or encoded in a way that no prefix announces.
     #[inline]
     pub(in crate::dissect) fn unpacked(self, bytes: &[u8]) -> Self {
         let (Ok(schema), Some(data @ [first, ..])) = (self.schema, bytes.get(self.framing.size()..)) else {
             return self;
         };
+        if self.is_avro_json(schema, bytes, data) {
+            return Self::avro_json(self.framing);
+        }
         let is_doubtful = schema.ty == SchemaType::Protobuf
             && match self.framing {
                 Framing::Bare => delimited(data).is_some(),
@@ -144,11 +156,30 @@ impl<'p> Reading<'p> {
         if is_doubtful || other_format(data).is_some() { self.best_fit(schema, bytes, data) } else { self }
     }
 
+    /// Whether JSON text follows Apicurio's prefix for an Avro schema. Without headers, nothing announces that.
+    #[inline]
+    fn is_avro_json(self, schema: &RecordSchema, bytes: &[u8], data: &[u8]) -> bool {
+        if schema.ty != SchemaType::Avro || !matches!(self.framing, Framing::Id(_) | Framing::LongId(_)) {
+            return false;
+        }
+        let fits =
+            |reading| SchemaValue::alone(reading, bytes).problem().is_none_or(|problem| !problem.breaks_consumers());
+        let is_record = || schema.root().is_some_and(|root| root.form == Form::Plain);
+        match data {
+            // The text of an object often fits a record by chance, but hardly any binary record is valid JSON.
+            [b'{', b'"', ..] if is_record() => fits(Self::avro_json(self.framing)),
+            [b'{' | b'[' | b'"' | b'-' | b'0'..=b'9' | b't' | b'f' | b'n', ..] => {
+                !is_record() && !fits(self) && fits(Self::avro_json(self.framing))
+            }
+            _ => false,
+        }
+    }
+
     #[cold]
     fn best_fit(self, schema: &'p RecordSchema, bytes: &[u8], data: &[u8]) -> Self {
         let fit = |reading| {
             let mut fit = Fit::Exact;
-            SchemaValue::alone(reading, bytes).walk(&mut fit);
+            SchemaValue::alone(reading, bytes).walk_until_fault(&mut fit);
             fit
         };
         let own = fit(self);
@@ -167,7 +198,7 @@ impl<'p> Reading<'p> {
                 let end = wire::read(data, wire::uvarint).unwrap_or(0) as usize + usize::from(size);
                 let mut first = Fit::Exact;
                 let reading = Self { framing: Framing::Delimited(size), ..self };
-                SchemaValue::alone(reading, data.get(..end).unwrap_or_default()).walk(&mut first);
+                SchemaValue::alone(reading, data.get(..end).unwrap_or_default()).walk_until_fault(&mut first);
                 let is_other = own < first && first == Fit::Exact && end > size.into();
                 let shape = if is_other { Shape::Other("several length-delimited messages") } else { self.shape };
                 return Self { shape, ..self };

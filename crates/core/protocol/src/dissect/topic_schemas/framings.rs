@@ -1,9 +1,10 @@
-//! Tries the framings that a key or value may have.
+//! Finds the framing of a key or value, and the schema that it names.
 
 use super::TopicSchemas;
 use crate::dissect::format::Format;
 use crate::dissect::schema_value::{Reading, SchemaValue};
-use crate::values::framing::{Framing, RecordPart, SchemaHeader};
+use crate::values::framing::{Framing, RecordPart};
+use crate::values::headers::{IdSpace, SchemaHeader};
 use crate::values::{FailureKind, RecordSchema};
 
 impl<'p> TopicSchemas<'p> {
@@ -41,6 +42,7 @@ impl<'p> TopicSchemas<'p> {
         }
     }
 
+    /// A header comes before a prefix, because the data after a header can start with any bytes.
     #[inline]
     pub(super) fn with_registry(
         &mut self,
@@ -48,48 +50,75 @@ impl<'p> TopicSchemas<'p> {
         header: Option<SchemaHeader<'_>>,
         bytes: &[u8],
     ) -> Option<Reading<'p>> {
-        if let Some(SchemaHeader { id, indexes: indexes @ Some(_), .. }) = header {
-            return Some(Reading::new(Framing::Header(id), self.look_up(part, id, false)?, indexes).unpacked(bytes));
+        if let Some(header) = header {
+            return self.by_header(part, header, bytes);
         }
-        let framing = match Framing::read(bytes) {
-            framing @ (Framing::Id(_) | Framing::Guid(_)) => framing,
-            Framing::Bare if header.is_none() => return None,
-            framing => return self.apicurio(part, header, framing),
-        };
-        let id = framing.id()?;
-        if bytes.len() == size_of::<i64>() {
-            return self.eight_bytes(part, framing, bytes);
-        }
-        match (self.look_up(part, id, !framing.is_distinctive())?, framing) {
-            (Err(failure), Framing::Id(_)) if failure.kind == FailureKind::WrongGuess => None,
-            (lookup, _) => Some(Reading::new(framing, lookup, None).unpacked(bytes)),
+        let framing = Framing::read(bytes);
+        match framing {
+            Framing::Id(_) if bytes.len() == size_of::<i64>() => self.by_prefix_unless_number(part, framing, bytes),
+            Framing::Id(_) | Framing::Guid(_) => self.by_prefix(part, framing, bytes),
+            // Many numbers start like this prefix.
+            Framing::LongId(_) if framing.is_distinctive() && self.expects_schemas(part) => self.by_global_id(framing),
+            _ => None,
         }
     }
 
-    /// Names the framing of Apicurio 2. Many numbers start like its prefix, so the topic has to have a subject.
-    #[cold]
-    fn apicurio(&self, part: RecordPart, header: Option<SchemaHeader<'_>>, framing: Framing) -> Option<Reading<'p>> {
-        let (decoders, failure) = (self.decoders?, self.decoders?.apicurio()?);
-        let has_subject = || self.is_pasted || matches!(decoders.has_subject(self.topic.as_bytes(), part), Ok(true));
-        let framing = match (header, framing) {
-            (Some(header), _) => Framing::Header(header.id),
-            (_, Framing::LongId(_)) if framing.is_distinctive() && has_subject() => framing,
-            _ => return None,
+    fn by_header(&mut self, part: RecordPart, header: SchemaHeader<'_>, bytes: &[u8]) -> Option<Reading<'p>> {
+        let decoders = self.decoders.filter(|decoders| decoders.has_registry())?;
+        let framing = Framing::Header(header.id);
+        // JSON text needs no schema.
+        if header.is_json {
+            return Some(Reading::avro_json(framing));
+        }
+        match header.id_space {
+            IdSpace::Global => return self.by_global_id(framing),
+            IdSpace::Content => decoders.note_content_id(),
+            IdSpace::Confluent => {}
+        }
+        let reading = match self.look_up(part, header.id, false)? {
+            Ok(schema) => Reading::given(schema, Some(header), bytes),
+            Err(failure) => Reading::new(framing, Err(failure), None),
         };
+        Some(reading)
+    }
+
+    #[inline]
+    fn by_prefix(&mut self, part: RecordPart, framing: Framing, bytes: &[u8]) -> Option<Reading<'p>> {
+        let is_guess = !framing.is_distinctive();
+        let lookup = self.look_up(part, framing.id()?, is_guess)?;
+        // An unknown id that is too large for a registry is the start of plain data.
+        if matches!((framing, lookup), (Framing::Id(_), Err(failure)) if failure.kind == FailureKind::WrongGuess) {
+            return None;
+        }
+        Some(Reading::new(framing, lookup, None).unpacked(bytes))
+    }
+
+    /// Eight bytes are more often a number than an id with three bytes of data, and many numbers would fit some schema.
+    /// So the topic has to be known for schemas, and the data has to fit.
+    #[cold]
+    fn by_prefix_unless_number(&mut self, part: RecordPart, framing: Framing, bytes: &[u8]) -> Option<Reading<'p>> {
+        let id = framing.id()?;
+        let follows_same_id = matches!(self.part(part).recent, Some((recent, Ok(_))) if recent == id);
+        if !follows_same_id && !self.expects_schemas(part) {
+            return None;
+        }
+        let Some(Ok(schema)) = self.look_up(part, id, true) else { return None };
+        let reading = Reading::new(framing, Ok(schema), None);
+        SchemaValue::alone(reading, bytes).problem().is_none().then_some(reading)
+    }
+
+    /// Apicurio's global ids aren't looked up, because Confluent's API has other schemas under the same numbers.
+    #[cold]
+    fn by_global_id(&self, framing: Framing) -> Option<Reading<'p>> {
+        let failure = self.decoders?.global_ids()?;
         Some(Reading::new(framing, Err(failure), None))
     }
 
-    /// A plain number is more common than an id with three bytes of data, and many numbers would fit some schema. So the
-    /// topic has to be known for schemas: from the record before, or because the registry has its subject.
+    /// Whether the user says that the bytes have a schema, or the registry has the topic's subject.
     #[cold]
-    fn eight_bytes(&mut self, part: RecordPart, framing: Framing, bytes: &[u8]) -> Option<Reading<'p>> {
-        let id = framing.id()?;
-        let is_recent = matches!(self.part(part).recent, Some((recent, Ok(_))) if recent == id);
-        if !is_recent && !self.is_pasted && !self.decoders?.has_subject(self.topic.as_bytes(), part).ok()? {
-            return None;
-        }
-        let reading = Reading::new(framing, Ok(self.look_up(part, id, true)?.ok()?), None);
-        SchemaValue::alone(reading, bytes).problem().is_none().then_some(reading)
+    fn expects_schemas(&self, part: RecordPart) -> bool {
+        let Some(decoders) = self.decoders else { return false };
+        self.is_pasted || matches!(decoders.has_subject(self.topic.as_bytes(), part), Ok(true))
     }
 }
 

@@ -10,7 +10,8 @@ use crate::dissect::schema_value::layout::{Piece, RecordLayout, Times};
 use crate::dissect::schema_value::{Reading, SchemaValue, Wrapped};
 use crate::dissect::{Decoders, Part, json_text};
 use crate::values::RecordSchema;
-use crate::values::framing::{Framing, RecordPart, SchemaHeader, likely_id};
+use crate::values::framing::{Framing, RecordPart, likely_id};
+use crate::values::headers::SchemaHeader;
 use crate::wire::Bytes;
 
 /// What is known about the data in a layout.

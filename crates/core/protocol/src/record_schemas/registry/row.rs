@@ -7,7 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use kafkascope_base::text::{display_text, one_line};
 use serde_json::Value;
 
-use super::{LookupError, Reference, Registered, SchemaType};
+use super::{LookupError, Payload, Reference, Registered, SchemaType};
 
 /// A schema and the names that it has. Which names are present depends on the call and the server.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -157,12 +157,27 @@ fn schema(json: &Value, text: &Value) -> Result<Registered, String> {
         Some(list) => list.as_array().and_then(|list| list.iter().map(reference).collect()),
     };
     let references = references.ok_or("a reference in the registry's entry has no name, subject or version")?;
-    let rules = json.pointer("/ruleSet/encodingRules").and_then(Value::as_array);
-    let is_encrypted = rules.into_iter().flatten().any(|rule| {
-        rule.get("type").and_then(Value::as_str) == Some("ENCRYPT_PAYLOAD")
-            && rule.get("disabled") != Some(&Value::Bool(true))
-    });
-    Ok(Registered { ty, text, references, is_encrypted })
+    Ok(Registered { ty, text, references, payload: payload(json) })
+}
+
+/// Follows the rules that a serializer runs, unless its own settings override `disabled`.
+fn payload(json: &Value) -> Payload {
+    let has = |object: &Value, key: &str, text: &str| object.get(key).and_then(Value::as_str) == Some(text);
+    let Some(rule_set) = json.get("ruleSet").filter(|rule_set| !has(rule_set, "enableAt", "NONE")) else {
+        return Payload::Plain;
+    };
+    let mut payload = Payload::Plain;
+    for rule in rule_set.get("encodingRules").and_then(Value::as_array).into_iter().flatten() {
+        let is_disabled = rule.get("disabled") == Some(&Value::Bool(true));
+        if is_disabled || has(rule, "mode", "READ") || has(rule, "kind", "CONDITION") {
+            continue;
+        }
+        if has(rule, "type", "ENCRYPT_PAYLOAD") {
+            return Payload::Encrypted;
+        }
+        payload = Payload::Transformed;
+    }
+    payload
 }
 
 fn reference(json: &Value) -> Option<Reference> {

@@ -32,6 +32,8 @@ pub enum FailureKind {
     OtherFraming,
     /// The data is encrypted, so its schema is of no use.
     Encrypted,
+    /// Another rule of the schema has changed the data.
+    Transformed,
 }
 
 impl Failure {

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use crate::record_schemas::proto::Definitions;
-use crate::record_schemas::registry::{LookupError, Reference, Registered, Registry, SchemaType};
+use crate::record_schemas::registry::{LookupError, Payload, Reference, Registered, Registry, SchemaType};
 use kafkascope_base::text::{escaped, sanitize};
 
 use super::Question;
@@ -55,8 +55,14 @@ impl Fetcher {
             Some(id) => self.registry.schema(id, Some(subject).filter(|subject| !subject.is_empty())),
             None => self.registry.latest(subject),
         };
-        if found.as_ref().is_ok_and(|found| found.is_encrypted) {
-            return Err(Failure::new(FailureKind::Encrypted, "a rule of the schema encrypts the data"));
+        match found.as_ref().map(|found| found.payload) {
+            Ok(Payload::Encrypted) => {
+                return Err(Failure::new(FailureKind::Encrypted, "a rule of the schema encrypts the data"));
+            }
+            Ok(Payload::Transformed) => {
+                return Err(Failure::new(FailureKind::Transformed, "an encoding rule of the schema changes the data"));
+            }
+            Ok(Payload::Plain) | Err(_) => {}
         }
         found.and_then(|found| self.compile(found)).map_err(|error| {
             let kind = match error {

@@ -124,7 +124,8 @@ fn refusals_are_not_counted_as_misfits() {
     let refused = "1 key or value decoded only in part: schema schema.avsc: the data exceeds a limit of kafkascope";
     assert_eq!(decoders.problems(), [refused]);
     framed(&decoders, &[2]);
-    assert_eq!(decoders.problems(), [&refused.replace("exceeds a limit of kafkascope", "doesn't fit"), refused]);
+    let misfit = "1 key or value not decoded: schema schema.avsc: the data doesn't fit";
+    assert_eq!(decoders.problems(), [refused, misfit]);
 }
 
 #[test]

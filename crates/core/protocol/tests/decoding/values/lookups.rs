@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use kafkascope_protocol::dissect::Decoders;
 use kafkascope_protocol::record_schemas::registry::{
-    LookupError, Reference, Registered, Registry, SchemaId, SchemaType,
+    LookupError, Payload, Reference, Registered, Registry, SchemaId, SchemaType,
 };
 use kafkascope_protocol::values::{FailureKind, Lookups, Patience, Query};
 
@@ -30,7 +30,7 @@ fn schema(text: &str, subject: Option<&str>) -> Registered {
         ty: SchemaType::Avro,
         text: text.to_owned(),
         references: subject.map(reference).into_iter().collect(),
-        is_encrypted: false,
+        payload: Payload::Plain,
     }
 }
 

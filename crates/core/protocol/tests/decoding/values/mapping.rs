@@ -83,16 +83,16 @@ fn faults_name_their_byte() {
         r#"{"type": "record", "name": "R", "fields": [{"name": "flag", "type": "boolean"},
         {"name": "texts", "type": {"type": "array", "items": "string"}}, {"name": "n", "type": "int"}]}"#,
     );
-    for (bytes, partial, note) in [
-        ("02", json!({}), "byte 0, flag: expected 0 or 1, found 2"),
-        ("01 04 0261 0461ff", json!({"flag": true, "texts": ["a"]}), "byte 6, texts[1]: expected UTF-8"),
-        ("01 02 01", json!({"flag": true, "texts": []}), "byte 2, texts[0]: expected a length, found -1"),
-        ("01 01 06 0261 00", json!({"flag": true, "texts": ["a"]}), "byte 2, texts: expected a block of 3 bytes"),
-        ("00 00 8080808010", json!({"flag": false, "texts": []}), "byte 2, n: expected a number of 32 bits"),
-        ("00 00 02 00", json!({"flag": false, "texts": [], "n": 1}), "byte 3: expected the end, found 1 more byte"),
+    for (bytes, note) in [
+        ("02", "byte 0, flag: expected 0 or 1, found 2"),
+        ("01 04 0261 0461ff", "byte 6, texts[1]: expected UTF-8"),
+        ("01 02 01", "byte 2, texts[0]: expected a length, found -1"),
+        ("01 01 06 0261 00", "byte 2, texts: expected a block of 3 bytes"),
+        ("00 00 8080808010", "byte 2, n: expected a number of 32 bits"),
+        ("00 00 02 00", "byte 3: expected the end, found 1 more byte"),
     ] {
         let decoded = framed(&decoders, &hex(bytes));
-        assert_eq!(decoded.json, Some(partial));
+        assert_eq!(decoded.json, None);
         let found = decoded.note();
         assert!(found.starts_with(note), "{found}");
     }

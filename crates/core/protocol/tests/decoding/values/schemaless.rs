@@ -26,7 +26,7 @@ fn fields_are_named_by_their_numbers() {
         assert_eq!(decode(&decoders, &hex(bytes)).whole(), expected, "{bytes}");
     }
     let cut = decode(&decoders, &hex("0801 12 07 7465"));
-    assert_eq!(cut.json, Some(json!({"1": 1})));
+    assert_eq!(cut.json, None);
     assert!(cut.note().contains("expected a length of at most 2, found 7"));
 }
 

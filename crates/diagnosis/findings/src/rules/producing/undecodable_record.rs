@@ -11,7 +11,7 @@ mod text;
 mod unexamined;
 
 use kafkascope_models::model::{BadRecord, BadRecords, TopicPart};
-use kafkascope_models::observation::values::{self, Defect};
+use kafkascope_models::observation::values::{self, Defect, Doubt};
 use kafkascope_protocol::values::framing::RecordPart;
 
 pub use self::unexamined::Unexamined;
@@ -19,7 +19,7 @@ pub(crate) use self::unexamined::unexamined;
 use crate::prelude::*;
 
 figures! {
-    #[fills("Summary", "Inference: doubtful-rule", "First step")]
+    #[fills("Summary", "Inference: doubtful-rule", "Inference: doubtful-id", "First step")]
     struct Invalid { examples: Examples }
 
     #[fills("Summary: unknown-schema", "First step")]
@@ -65,14 +65,14 @@ fn report(cx: &Context<'_>, cases: &mut Cases, part: TopicPart<'_>, defect: Defe
     let others = judge::with_known_schema(part.decoded);
     let case = match defect {
         Defect::Misfit => {
-            // A misfit is only less than an error if nothing fits the user's rule.
-            let is_doubtful = severity < Severity::Error;
             let case = cases.add(subject, &bad.messages, Invalid { examples });
-            if is_doubtful {
-                case.infer("doubtful-rule");
+            match judge::doubt(part.decoded) {
+                Some(Doubt::Rule) => case.infer("doubtful-rule"),
+                Some(Doubt::ContentId) => case.infer("doubtful-id"),
+                Some(Doubt::NoIndexes) | None => case,
             }
-            case
         }
+        Defect::Json => cases.add(subject, &bad.messages, Invalid { examples }),
         Defect::UnknownSchema => cases.add(subject, &bad.messages, UnknownSchema { examples }),
         Defect::Unframed if others == 0 && part.decoded.subject == values::Subject::Registered => {
             cases.add(subject, &bad.messages, UnlikeSubject { examples })

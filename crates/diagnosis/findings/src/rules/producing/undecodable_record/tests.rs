@@ -5,7 +5,7 @@ use kafkascope_protocol::dissect::{BatchInfo, Decoders};
 use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::record_schemas::registry::{
-    LookupError, Reference, Registered, Registry, SchemaId, SchemaType,
+    LookupError, Payload, Reference, Registered, Registry, SchemaId, SchemaType,
 };
 use kafkascope_protocol::record_schemas::saved_registry::SavedRegistry;
 
@@ -30,7 +30,12 @@ impl Registry for Schemas {
         let order = r#"{"type":"record","name":"Order",
             "fields":[{"name":"id","type":"long"},{"name":"paid","type":"boolean"}]}"#;
         let avro = |text: &str| {
-            Ok(Registered { ty: SchemaType::Avro, text: text.to_owned(), references: Vec::new(), is_encrypted: false })
+            Ok(Registered {
+                ty: SchemaType::Avro,
+                text: text.to_owned(),
+                references: Vec::new(),
+                payload: Payload::Plain,
+            })
         };
         match id {
             SchemaId::Number(1) => avro(order),
@@ -269,7 +274,45 @@ fn the_framings_of_apicurio_2_are_not_examined() {
     records.records[0].headers = vec![(b"apicurio.value.globalId".to_vec(), Some(1_u64.to_be_bytes().to_vec()))];
     let (found, unexamined) = with_subject("orders-value", &records);
     assert_eq!(found, [""; 0]);
-    assert_eq!(unexamined, ["2 keys or values not examined (framing of Apicurio 2, which needs --decode)"]);
+    assert_eq!(unexamined, ["2 keys or values not examined (ids of Apicurio that need --decode)"]);
+}
+
+fn severities(records: &RecordBatch) -> Vec<Severity> {
+    examine(fetched(&records.encode()), None).0.iter().map(|finding| finding.severity).collect()
+}
+
+#[test]
+fn an_error_needs_a_known_framing_and_schema() {
+    let with_header = |name: &str, values: &[&[u8]]| {
+        let mut records = batch(0, values);
+        records.records[0].headers = vec![(name.as_bytes().to_vec(), Some(1_u64.to_be_bytes().to_vec()))];
+        severities(&records)
+    };
+    assert_eq!(with_header("apicurio.value.globalId", &[MISFIT, GOOD, GOOD]), []);
+    assert_eq!(with_header("apicurio.value.contentId", &[b"\x0e\x01"]), []);
+    assert_eq!(with_header("apicurio.value.contentId", &[b"\x0e\x09"]), [Severity::Warning]);
+    assert_eq!(with_header("apicurio.value.contentId", &[b"\x0e\x09", GOOD]), [Severity::Error]);
+    assert_eq!(severities(&batch(0, &[MISFIT])), [Severity::Error]);
+    assert_eq!(severities(&batch(0, &[PLAIN, GOOD, GOOD])), [Severity::Error]);
+    assert_eq!(severities(&batch(0, &[&[1; 20], GOOD, GOOD])), [Severity::Warning]);
+}
+
+#[test]
+fn json_after_an_id_is_only_wrong_among_binary_avro() {
+    let json = b"\0\0\0\0\x01{\"id\":7,\"paid\":true}";
+    let (findings, unexamined) = examine(fetched(&batch(0, &[json, json]).encode()), None);
+    assert!(findings.is_empty() && !unexamined.lacks_schemas);
+    assert!(unexamined.texts[0].starts_with("2 keys or values not examined (JSON text instead of binary Avro"));
+    assert_eq!(severities(&batch(0, &[json, GOOD, GOOD])), [Severity::Error]);
+}
+
+#[test]
+fn encrypted_values_lack_no_schema() {
+    let row = r#"{"id":1,"subject":"orders-value","version":1,"schema":"\"int\"",
+        "ruleSet":{"encodingRules":[{"type":"ENCRYPT_PAYLOAD","mode":"WRITEREAD"}]}}"#;
+    let (found, unexamined) = with_registry(SavedRegistry::parse(row).unwrap(), &batch(0, &[MISFIT]));
+    assert_eq!(found, [""; 0]);
+    assert_eq!(unexamined, ["1 key or value not examined (schema 1: a rule of the schema encrypts the data)"]);
 }
 
 #[test]

@@ -9,10 +9,10 @@ use kafkascope_protocol::values::framing::RecordPart;
 /// The `kind` of a finding in JSON.
 pub(super) fn kind(part: RecordPart, defect: Defect) -> &'static str {
     match (part, defect) {
-        (RecordPart::Key, Defect::Misfit) => "invalid-key",
+        (RecordPart::Key, Defect::Misfit | Defect::Json) => "invalid-key",
         (RecordPart::Key, Defect::Unframed) => "key-without-schema",
         (RecordPart::Key, Defect::UnknownSchema) => "unknown-key-schema",
-        (RecordPart::Value, Defect::Misfit) => "invalid-value",
+        (RecordPart::Value, Defect::Misfit | Defect::Json) => "invalid-value",
         (RecordPart::Value, Defect::Unframed) => "value-without-schema",
         (RecordPart::Value, Defect::UnknownSchema) => "unknown-value-schema",
     }
@@ -57,7 +57,7 @@ fn detail(detail: &Detail) -> String {
         Detail::NotScalar(format, size) => format!("{}: not a valid {}", byte_count(*size), format.name()),
         Detail::Empty => "empty, but not null".to_owned(),
         Detail::NoId => "byte 0: expected a schema id".to_owned(),
-        Detail::Apicurio => "framing of Apicurio 2".to_owned(),
+        Detail::Json => "JSON text, although others are binary Avro".to_owned(),
         Detail::UnknownGuid => "byte 1: expected a GUID of the registry".to_owned(),
         Detail::UnknownSchema(id) => format!("schema {id}"),
     }

@@ -24,6 +24,8 @@ struct Undecided<'m> {
     /// Eight bytes that can be a number, or a schema id with data.
     ambiguous: u64,
     apicurio: u64,
+    /// JSON text after the id of an Avro schema.
+    json: u64,
     /// Data without a schema id, where the registry didn't say whether it has the subject.
     unknown_subject: u64,
     /// Why the registry didn't, for the first such topic.
@@ -39,14 +41,15 @@ pub(crate) fn unexamined(cx: &Context<'_>) -> Unexamined {
 
     for (obstacle, &count) in skipped.by_obstacle.rows() {
         match obstacle {
-            Obstacle::NoSchema(reason) => unexamined.add(count, reason),
+            Obstacle::NoSchema(reason) | Obstacle::EncodingRule(reason) => unexamined.add(count, reason),
             Obstacle::Limit => unexamined.add(count, "beyond a limit of the decoder"),
         }
     }
     unexamined.add(skipped.by_obstacle.others().copied().unwrap_or(0), "other reasons");
     unexamined.add(undecided.unknown_ids, "plain data, or schemas that aren't in the registry");
     unexamined.add(undecided.ambiguous, "8 bytes, which may be a plain number");
-    unexamined.add(undecided.apicurio, "framing of Apicurio 2, which needs --decode");
+    unexamined.add(undecided.apicurio, "ids of Apicurio that need --decode");
+    unexamined.add(undecided.json, "JSON text instead of binary Avro, which Confluent's deserializers can't read");
     if let Some(reason) = undecided.registry_failure {
         let count = keys_or_values(undecided.unknown_subject);
         unexamined.texts.push(format!("{count} without a schema id may need one ({reason})"));
@@ -65,6 +68,10 @@ fn undecided(values: &Values, min_percent: u64) -> Undecided<'_> {
         if judge::severity(part, Defect::UnknownSchema, min_percent).is_none() {
             undecided.unknown_ids += decoded.counts.with(Defect::UnknownSchema);
         }
+        if judge::severity(part, Defect::Json, min_percent).is_none() {
+            undecided.json += decoded.counts.with(Defect::Json);
+        }
+        undecided.apicurio += decoded.counts.apicurio;
         let needs_ids = judge::needs_schema_ids(decoded, min_percent);
         // Only a working registry can say whether a topic with nothing but ambiguous values has a schema.
         if needs_ids || decoded.subject == Subject::Registered || values.skipped().without_schema > 0 {
@@ -74,8 +81,7 @@ fn undecided(values: &Values, min_percent: u64) -> Undecided<'_> {
             // Its data without a schema id is reported as a finding.
             continue;
         }
-        undecided.apicurio += decoded.counts.apicurio;
-        let without_id = judge::without_any_id(decoded);
+        let without_id = decoded.counts.with(Defect::Unframed);
         if without_id > 0
             && let Subject::Unknown(reason) = &decoded.subject
         {
