@@ -31,7 +31,9 @@ impl Fields<'_> {
     fn find_in_json(&mut self, wanted: &str) -> Option<Field> {
         let mut json = self.message.to_json();
         json.as_object_mut()?.retain(|key, _| key == "header" || key == "body");
-        let (path, json) = follow(&json, wanted).or_else(|| follow(&json, &format!("body.{wanted}")))?;
+        let find = |path: &str| follow(&json, path).or_else(|| follow(&json, &format!("body.{path}")));
+        // The path of a key or value mustn't depend on whether its bytes are text.
+        let (path, json) = find(wanted).or_else(|| find(&format!("{wanted}Base64")))?;
         let value = Value::from_json(json);
         if let Some(field) = self.field_at(&path) {
             // The JSON has another form for some of an application's types, such as maps and times.
