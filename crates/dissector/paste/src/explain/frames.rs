@@ -8,9 +8,8 @@ use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_protocol::wire;
 use kafkascope_protocol::wire::frame::api_and_version;
 
-use super::readings::{Form, MAX_SIZE, framings, responses, responses_of};
-use super::remarks::other_version;
-use super::{Hint, MIN_CODES, Ranked, rank};
+use super::readings::{Basis, Form, MAX_SIZE, framings, responses, responses_of};
+use super::{Hint, Ranked, rank};
 use crate::notation::frame_length;
 
 /// One of this many frames at the start has to be confirmed. The others may be malformed.
@@ -109,7 +108,7 @@ impl<'p> Judge<'_, 'p> {
             || frame.is_followed_by_next_id()
             || frame.after.get(..8) == frame.bytes.get(..8);
         let responses = self.exact_responses(frame.bytes, Form::Complete);
-        responses.iter().any(|(_, score)| needs_no_names || score.names > 0 || score.codes >= MIN_CODES)
+        responses.iter().any(|(_, score)| needs_no_names || score.has_name())
     }
 
     /// Whether all bytes are one response without a size, whose correlation id only looks like one.
@@ -123,7 +122,7 @@ impl<'p> Judge<'_, 'p> {
         let contradicts_hint = *self.hint != Hint::None && !self.is_response(first);
         self.exact_responses(bytes, Form::Unsized).iter().any(|(reading, score)| {
             let is_evident = contradicts_hint || score.names > names_in_first.unwrap_or(0);
-            is_evident && other_version(self.hint, reading).is_none()
+            is_evident && reading.basis != Basis::OtherVersion
         })
     }
 
@@ -152,9 +151,7 @@ impl<'p> Judge<'_, 'p> {
 
     /// Whether a frame is a valid response, in the version that was asked for, if any.
     fn is_response(&self, frame: &[u8]) -> bool {
-        self.exact_responses(frame, Form::Complete)
-            .iter()
-            .any(|(reading, _)| other_version(self.hint, reading).is_none())
+        self.exact_responses(frame, Form::Complete).iter().any(|(reading, _)| reading.basis != Basis::OtherVersion)
     }
 
     /// Whether a frame is a valid request. Some clients send surplus bytes after it.

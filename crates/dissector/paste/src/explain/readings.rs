@@ -13,6 +13,7 @@ use kafkascope_traffic::other_protocols::{self, OtherProtocol};
 
 use super::Finding;
 use super::payload_hint::{PAYLOAD_KINDS, hinted_plan};
+use crate::notation::frame_length;
 
 /// One way to read the bytes.
 #[derive(Debug, Clone, Copy)]
@@ -25,8 +26,58 @@ pub(super) struct Reading<'p> {
     pub(super) finding: Finding<'p>,
     /// Evidence from outside the message, in bits: its size and the user's hint.
     pub(super) prior: i32,
-    /// The user or a request has named another version for this response.
-    pub(super) contradicts_hint: bool,
+    /// What points to it, apart from its fit.
+    pub(super) basis: Basis,
+}
+
+/// What points to a reading, apart from how well the bytes fit it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Basis {
+    /// Nothing does.
+    Guess,
+    /// Nothing does, and it is a body without a header.
+    Body,
+    /// The payload states a later version. Clients raise the version without adding its fields, so that is no flaw.
+    OlderPayload,
+    /// The first bytes are those of other data. The form says of which.
+    Signature,
+    /// The bytes start with about the right size, and a real API and version.
+    Header,
+    /// The header has a real API and version, and a client id or the body confirms it.
+    ConfirmedHeader,
+    /// The header has a real API and version, and one known mistake explains the request.
+    KnownMistake,
+    /// The request fits exactly with one more zero in its header. All values after that place are misread.
+    LostByte,
+    /// The request fits exactly if its API key and its version change places.
+    SwappedHeader,
+    /// The user has named its API or schema.
+    Api,
+    /// The user or a request has named this version.
+    AskedVersion,
+    /// The user or a request has named another version.
+    OtherVersion,
+}
+
+impl Basis {
+    /// The basis of one version of a schema that the user has named.
+    fn of_version(version: i16, asked: Option<i16>) -> Self {
+        match asked {
+            None => Self::Api,
+            Some(asked) if asked == version => Self::AskedVersion,
+            Some(_) => Self::OtherVersion,
+        }
+    }
+
+    /// Whether the header of a request says what the bytes are.
+    pub(super) fn is_sound_header(self) -> bool {
+        matches!(self, Self::Header | Self::ConfirmedHeader | Self::KnownMistake) || self.is_restored_header()
+    }
+
+    /// Whether the API and the version are those of a corrected header.
+    pub(super) fn is_restored_header(self) -> bool {
+        matches!(self, Self::LostByte | Self::SwappedHeader)
+    }
 }
 
 impl<'p> Reading<'p> {
@@ -38,6 +89,27 @@ impl<'p> Reading<'p> {
         self.is_request() && matches!(self.finding, Finding::Message { key: ApiKey::PRODUCE, .. })
     }
 
+    pub(super) fn is_guessed_response(&self) -> bool {
+        self.basis == Basis::Guess && self.has_header() && !self.is_request()
+    }
+
+    /// Whether it takes the bytes for a whole message, with its right size or without one.
+    pub(super) fn is_whole(&self) -> bool {
+        matches!(self.form, Form::Complete | Form::Unsized)
+    }
+
+    pub(super) fn has_framing_of(&self, other: &Reading<'_>) -> bool {
+        (self.form, self.start) == (other.form, other.start)
+    }
+
+    pub(super) fn schema_name(&self) -> Option<&'p str> {
+        match self.finding {
+            Finding::Message { fit, .. } => fit.layout.body.map(|body| &*body.name),
+            Finding::Payload(plan) => Some(&plan.name),
+            Finding::Records | Finding::Response(_) | Finding::Unknown => None,
+        }
+    }
+
     /// Reads a response with the other version of the header.
     pub(super) fn with_other_header(mut self, catalog: &'p Catalog) -> Self {
         const OTHER_HEADER: i32 = -12;
@@ -45,7 +117,8 @@ impl<'p> Reading<'p> {
             let other = i16::from(layout.header.is_some_and(|header| header.version == 0));
             layout.header = catalog.header(Side::Response, other);
         }
-        Self { prior: self.prior + OTHER_HEADER, ..self }
+        let basis = if self.basis == Basis::AskedVersion { Basis::Api } else { self.basis };
+        Self { prior: self.prior + OTHER_HEADER, basis, ..self }
     }
 
     /// Whether a response is read with another header version than its schema specifies.
@@ -66,11 +139,22 @@ impl<'p> Reading<'p> {
     pub(super) fn assumes_mistake(&self, catalog: &Catalog, bytes: &[u8]) -> bool {
         let has_wrong_size = matches!(self.form, Form::WrongSize | Form::DoubledSize | Form::Misread(_));
         let Finding::Message { fit: LayoutMatch { layout, .. }, .. } = self.finding else {
-            return matches!(self.finding, Finding::Payload(plan) if states_other_version(plan, bytes));
+            let is_other = matches!(self.finding, Finding::Payload(plan) if states_other_version(plan, bytes));
+            return is_other && self.basis != Basis::OlderPayload;
         };
         let lacks_header = layout.has_size && layout.header.is_none();
         let has_wrong_version = self.is_request() && self.overrules_version(catalog);
         has_wrong_size || lacks_header || has_wrong_version || self.has_wrong_header(catalog)
+    }
+
+    /// Whether its size is in an odd place or byte order, and even so isn't that of the message.
+    pub(super) fn has_unmatched_misread_size(&self, bytes: &[u8]) -> bool {
+        use OtherProtocol::{ExtraBytes, LittleEndianSize, MissingBytes};
+        let Form::Misread(ExtraBytes { size, .. } | MissingBytes { size, .. } | LittleEndianSize(size)) = self.form
+        else {
+            return false;
+        };
+        self.start_after_size() + size as usize != bytes.len()
     }
 
     /// Offset of the header or the body.
@@ -84,10 +168,7 @@ impl<'p> Reading<'p> {
     }
 
     pub(super) fn has_schema(&self) -> bool {
-        match self.finding {
-            Finding::Message { fit, .. } => fit.layout.body.is_some(),
-            finding => matches!(finding, Finding::Payload(_)),
-        }
+        self.schema_name().is_some()
     }
 
     pub(super) fn may_hold_secrets(&self) -> bool {
@@ -168,7 +249,7 @@ impl Framing {
             Form::Unsized => 0,
             Form::WrongSize => -12,
         };
-        Reading { start: self.start, form: self.form, finding, prior: framing + prior, contradicts_hint: false }
+        Reading { start: self.start, form: self.form, finding, prior: framing + prior, basis: Basis::Guess }
     }
 }
 
@@ -200,7 +281,7 @@ pub(super) fn framings(bytes: &[u8]) -> Vec<Framing> {
             let size = available.saturating_sub(4) as u32;
             Some((4, true, OtherProtocol::ExtraBytes { extra: 4, size }))
         }
-        _ => None,
+        _ => short_size(bytes).map(|size| (2, false, OtherProtocol::MissingBytes { missing: 2, size })),
     };
     framings.extend(misread.map(|(start, has_size, protocol)| Framing::new(start, has_size, Form::Misread(protocol))));
     framings.push(Framing::new(0, false, Form::Unsized));
@@ -212,6 +293,13 @@ pub(super) fn framings(bytes: &[u8]) -> Vec<Framing> {
         framings.push(Framing::new(0, true, form));
     }
     framings
+}
+
+/// The size of a request, if it has only two bytes. With the API key, it would pass for the size of a truncated frame.
+fn short_size(bytes: &[u8]) -> Option<u32> {
+    let &[high, low, 0, _key, 0, _version, ..] = bytes else { return None };
+    let size = u16::from_be_bytes([high, low]);
+    (usize::from(size) + 2 == bytes.len()).then_some(size.into())
 }
 
 /// Reads the bytes as a request: of the version in its header, or of another version of the same API.
@@ -260,18 +348,12 @@ pub(super) fn requests<'p>(catalog: &'p Catalog, bytes: &[u8], framing: Framing)
 
 /// Whether a request of an unknown API or version has a plausible header. API key 0 is excluded: a response with a
 /// small correlation id may have a count and a topic name in the same place.
-pub(super) fn is_named(head: &RequestHead<'_>) -> bool {
+fn is_named(head: &RequestHead<'_>) -> bool {
     let name = head.client_id.unwrap_or_default().trim_ascii_end();
     // A length that is one too high takes in the zero after the name.
     let name = name.strip_suffix(b"\0").unwrap_or(name);
     let is_name = name.len() >= 3 && name.iter().all(|byte| matches!(byte, b' '..=b'~'));
     is_name && head.key.0 > 0 && head.version >= 0 && head.correlation >= 0
-}
-
-/// Whether a request has a plausible header without a client id, as requests in tests often do. API key 0 is excluded,
-/// because every response with a correlation id below 65,536 starts with it.
-pub(super) fn is_anonymous(head: &RequestHead<'_>) -> bool {
-    head.client_id.is_none_or(<[u8]>::is_empty) && head.key.0 > 0 && head.correlation >= 0
 }
 
 /// Reads the bytes as a response of a known API, with other versions and wrong headers as alternatives.
@@ -287,6 +369,8 @@ pub(super) fn responses_of<'p>(
     const NO_HEADER: i32 = -16;
     /// Programs that print the size also print the header.
     const ONLY_SIZE: i32 = -40;
+    // A version mustn't be believed only because it takes a size for a correlation id.
+    let skips_size = !framing.has_size && frame_length(bytes) == Some(bytes.len());
     let known = catalog.api_versions(key, Side::Response);
     let others = (known.first..=known.last).rev().filter(|version| Some(*version) != hinted);
     let mut readings = Vec::new();
@@ -294,9 +378,11 @@ pub(super) fn responses_of<'p>(
         let mut fit = fit_response(catalog, key, version, framing.frame(bytes), framing.has_size, 0);
         fit.layout.flag_possible_secrets(catalog, Some(key));
         let prior = if Some(version) == hinted && fit.layout.body.is_some() { HINTED } else { 0 };
-        let contradicts_hint = hinted.is_some_and(|hinted| hinted != version);
-        let reading =
-            |fit, prior| Reading { contradicts_hint, ..framing.reading(Finding::Message { key, version, fit }, prior) };
+        let basis = match Basis::of_version(version, hinted) {
+            Basis::AskedVersion if skips_size => Basis::Api,
+            basis => basis,
+        };
+        let reading = |fit, prior| Reading { basis, ..framing.reading(Finding::Message { key, version, fit }, prior) };
         readings.push(reading(fit, prior));
         if fit.layout.body.is_some() && (hinted.is_none() || Some(version) == hinted) {
             readings.push(reading(fit, prior).with_other_header(catalog));
@@ -355,7 +441,7 @@ pub(super) fn payloads<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Vec<Reading<'p
     typed.map(|plan| reading(plan, TYPED)).chain(untyped.map(|plan| reading(plan, 0))).collect()
 }
 
-/// Reads a payload in the versions before the one that it states: clients raise the version without adding its fields.
+/// Reads a payload in the versions before the one that it states.
 pub(super) fn older_payloads<'p>(catalog: &'p Catalog, stated: &Reading<'p>) -> Vec<Reading<'p>> {
     const OLDER: i32 = -4;
     let plan = match stated.finding {
@@ -363,15 +449,24 @@ pub(super) fn older_payloads<'p>(catalog: &'p Catalog, stated: &Reading<'p>) -> 
         _ => return Vec::new(),
     };
     let older = (0..plan.version).rev().filter_map(|version| catalog.plan(&plan.name, version));
-    older.map(|plan| Reading { finding: Finding::Payload(plan), prior: stated.prior + OLDER, ..*stated }).collect()
+    let prior = stated.prior + OLDER;
+    older
+        .map(|plan| Reading { finding: Finding::Payload(plan), prior, basis: Basis::OlderPayload, ..*stated })
+        .collect()
 }
 
 fn states_other_version(plan: &Plan, bytes: &[u8]) -> bool {
     matches!(payload_version(plan, bytes), PayloadVersion::Version(stated) if stated != i64::from(plan.version))
 }
 
-/// Reads the bytes as a payload of a known schema, with its other versions as alternatives.
-pub(super) fn payloads_as<'p>(catalog: &'p Catalog, bytes: &[u8], hinted: &'p Plan) -> Vec<Reading<'p>> {
+/// Reads the bytes as a payload of a known schema, with its other versions as alternatives. `is_asked` says whether
+/// the user has named the version too.
+pub(super) fn payloads_as<'p>(
+    catalog: &'p Catalog,
+    bytes: &[u8],
+    hinted: &'p Plan,
+    is_asked: bool,
+) -> Vec<Reading<'p>> {
     const HINTED: i32 = 20;
     /// The payload states another version.
     const OTHER_VERSION: i32 = -40;
@@ -381,7 +476,8 @@ pub(super) fn payloads_as<'p>(catalog: &'p Catalog, bytes: &[u8], hinted: &'p Pl
     let reading = |plan: &'p Plan| {
         let is_other = states_other_version(plan, bytes);
         let prior = if plan.version == hinted.version { HINTED } else { 0 } + if is_other { OTHER_VERSION } else { 0 };
-        Framing::new(0, false, Form::Unsized).reading(Finding::Payload(plan), prior)
+        let basis = Basis::of_version(plan.version, is_asked.then_some(hinted.version));
+        Reading { basis, ..Framing::new(0, false, Form::Unsized).reading(Finding::Payload(plan), prior) }
     };
     [hinted].into_iter().chain(others).map(reading).collect()
 }

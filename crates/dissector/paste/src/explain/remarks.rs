@@ -6,7 +6,8 @@ use kafkascope_protocol::wire;
 use kafkascope_traffic::other_protocols;
 use kafkascope_traffic::other_protocols::OtherProtocol;
 
-use super::readings::{Form, Reading};
+use super::ranking::Certainty;
+use super::readings::{Basis, Form, Reading};
 use super::{Finding, Hint, Ranked};
 
 /// A possible reading of the bytes.
@@ -42,11 +43,11 @@ impl Candidate {
 }
 
 /// Describes a guess: "probably" if the evidence is strong and nothing else is likely, otherwise "could be".
-pub(super) fn guess(candidates: &[Candidate], hint: &Hint, is_ambiguous: bool, is_probable: bool) -> String {
+pub(super) fn guess(candidates: &[Candidate], hint: &Hint, is_ambiguous: bool, certainty: Certainty) -> String {
     match candidates {
         _ if is_ambiguous => format!("could be one of many responses, such as {}", names(candidates)),
         [best] => {
-            let how = if is_probable { "probably" } else { "could be" };
+            let how = if certainty == Certainty::Unsure { "could be" } else { "probably" };
             let advice = "; if not, use --response-of API[:VERSION], --request or --as NAME";
             format!("{how} {}{}", best.name, if *hint == Hint::None { advice } else { "" })
         }
@@ -71,10 +72,24 @@ fn names(candidates: &[Candidate]) -> String {
 
 /// Explains everything about the reading that the user may not expect.
 pub(super) fn remarks(catalog: &Catalog, bytes: &[u8], hint: &Hint, (reading, score): &Ranked<'_>) -> Vec<String> {
+    let restored = match reading.basis {
+        Basis::LostByte => Some("a byte of the header is missing: with one more zero there, the request fits exactly"),
+        Basis::SwappedHeader => {
+            Some("the API key and the version are swapped: with the key first, the request fits exactly")
+        }
+        _ => None,
+    };
+    if let Some(remark) = restored {
+        return vec![remark.to_owned()];
+    }
     let form = match reading.form {
+        _ if reading.basis == Basis::Body => Some("fits exactly as a body without a header".to_owned()),
         Form::DoubledSize => {
             Some("the size occurs twice: the first one counts the second as part of the frame".to_owned())
         }
+        Form::Misread(protocol @ OtherProtocol::MissingBytes { .. }) => Some(format!(
+            "this looks like {protocol}; the sender may also have written a size of fewer than four bytes"
+        )),
         Form::Misread(protocol) => Some(format!("this looks like {protocol}")),
         Form::Truncated(missing) => Some(truncated(reading, bytes, missing)),
         Form::Unsized if !score.is_exact && score.is_sound && reading.has_schema() => {
@@ -95,7 +110,7 @@ pub(super) fn remarks(catalog: &Catalog, bytes: &[u8], hint: &Hint, (reading, sc
 }
 
 /// Returns the version of the reading and the one that the user gave, if they differ.
-pub(super) fn other_version(hint: &Hint, reading: &Reading<'_>) -> Option<(i16, i16)> {
+fn other_version(hint: &Hint, reading: &Reading<'_>) -> Option<(i16, i16)> {
     let (version, hinted) = match (hint, reading.finding) {
         (Hint::ResponseOf(_, hinted), Finding::Message { version, .. }) => (version, (*hinted)?),
         (Hint::Payload(_, hinted), Finding::Payload(plan)) => (plan.version, (*hinted)?),

@@ -4,24 +4,22 @@
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use kafkascope_protocol::dissect::{
     BatchInfo, DecodeOutcome, Fault, FaultKind, Member, MessageLayout, NullVisitor, Part, Scope, SecretAccess, Span,
-    Value, Visitor, dissect, dissect_payload, is_convincing,
+    Value, Visitor, cost, dissect, dissect_payload, is_convincing, payload_plan,
 };
-use kafkascope_protocol::protocol::{Catalog, Enumeration, Side};
+use kafkascope_protocol::protocol::{Catalog, Enumeration, Field, FieldRole, Meaning, SchemaKind, Side};
 use kafkascope_protocol::wire::WireErrorKind;
 
 use super::Finding;
-use super::ranking::Kind;
 use super::readings::{Form, Reading};
 
 /// How well a reading explains the bytes.
 #[derive(Debug, Clone, Copy)]
 #[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(super) struct Score {
-    pub(super) kind: Kind,
     /// The weight of its plausible elements: roughly, how rarely random bytes would look this much like the message.
     pub(super) bits: i32,
     /// Nothing contradicts the layout, except that the end may be missing.
@@ -30,16 +28,21 @@ pub(super) struct Score {
     pub(super) is_exact: bool,
     /// Only the first values were decoded. They fit, but it is open whether the others do.
     pub(super) is_sample: bool,
-    /// Number of strings that are text of the stated length. Other data hardly ever has one in the right place.
+    /// Number of texts, batches and payloads that have their stated length. Other data hardly ever has one in the right
+    /// place.
     pub(super) names: u32,
     /// Number of known codes other than 0 and -1, such as API keys.
-    pub(super) codes: u32,
-    /// Values are invalid, beyond what an unknown error code or two explain.
+    codes: u32,
+    /// A value is impossible, such as an error code that Kafka doesn't have, or several are doubtful.
     pub(super) is_odd: bool,
+    /// It only fits if the sender has made a mistake in the size, the header or the version.
+    pub(super) assumes_mistake: bool,
     /// Some bytes are read as unknown tagged fields, which any bytes can be.
     pub(super) has_unknown_tags: bool,
     /// A string has control characters or isn't UTF-8, as when it has taken in other fields.
     pub(super) has_binary_text: bool,
+    /// A number is far larger than ids, offsets and times usually are.
+    pub(super) has_huge_number: bool,
     /// Some records start with a batch whose checksum is right.
     pub(super) has_checksum: bool,
     /// Hash of the names and positions of all values. Equal for versions that differ only in absent parts.
@@ -50,14 +53,18 @@ pub(super) struct Score {
 const MAX_VALUES: u32 = 2000;
 /// Added if the message ends where the bytes do.
 const EXACT_END: i32 = 30;
-/// Subtracted for bytes that contradict the layout.
+/// Subtracted for bytes that contradict the layout, and for an impossible value.
 const CONTRADICTION: i32 = 30;
+/// A number that takes more bits to describe is huge.
+const HUGE_BITS: u32 = 48;
+/// This many known codes are as good as a name. An ApiVersions response has nothing else.
+const MIN_CODES: u32 = 6;
 
 /// Decodes all bytes and weighs what is found.
 pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8]) -> Score {
     let mut score = sample(catalog, reading, bytes);
     if score.is_sample {
-        score.complete(catalog, reading, bytes);
+        score.complete(reading, bytes);
     }
     score
 }
@@ -80,6 +87,7 @@ pub(super) fn sample<'p>(catalog: &'p Catalog, reading: &Reading<'p>, input: &[u
         is_cut: false,
         has_unknown_tags: false,
         has_binary_text: false,
+        has_huge_number: false,
         has_checksum: false,
         fields: DefaultHasher::new(),
     };
@@ -110,8 +118,7 @@ pub(super) fn sample<'p>(catalog: &'p Catalog, reading: &Reading<'p>, input: &[u
         (false, 0) => 0,
         (false, _) => -CONTRADICTION / 2 - trailing,
     };
-    let mut score = Score {
-        kind: Kind::Flawed,
+    Score {
         bits: evidence.bits - evidence.doubts + ending,
         is_sound,
         is_exact,
@@ -119,18 +126,23 @@ pub(super) fn sample<'p>(catalog: &'p Catalog, reading: &Reading<'p>, input: &[u
         names: evidence.names,
         codes: evidence.codes,
         is_odd: evidence.doubts >= CONTRADICTION,
+        assumes_mistake: reading.assumes_mistake(catalog, input),
         has_unknown_tags: evidence.has_unknown_tags,
         has_binary_text: evidence.has_binary_text,
+        has_huge_number: evidence.has_huge_number,
         has_checksum: evidence.has_checksum,
         fields: evidence.fields.finish(),
-    };
-    score.kind = Kind::of(catalog, reading, &score, input);
-    score
+    }
 }
 
 impl Score {
+    /// Whether it has a name, or as much evidence in its codes.
+    pub(super) fn has_name(&self) -> bool {
+        self.names > 0 || self.codes >= MIN_CODES
+    }
+
     /// Decodes a sampled message to its end, to find out whether it fits.
-    pub(super) fn complete(&mut self, catalog: &Catalog, reading: &Reading<'_>, input: &[u8]) {
+    pub(super) fn complete(&mut self, reading: &Reading<'_>, input: &[u8]) {
         let bytes = input.get(reading.start_after_size()..).unwrap_or_default();
         let outcome = match reading.finding {
             Finding::Message { fit, .. } => {
@@ -149,7 +161,6 @@ impl Score {
         }
         // Versions that start alike may end differently.
         self.fields ^= u64::from(self.is_exact);
-        self.kind = Kind::of(catalog, reading, self, input);
     }
 }
 
@@ -173,9 +184,38 @@ fn allows(enumeration: &Enumeration, number: i64) -> bool {
         || ORDINARY.contains(&number) && enumeration.codes.iter().all(|known| is_special(known.code))
 }
 
-fn starts_with_sound_batch(records: &[u8]) -> bool {
-    let first = BatchInfo::batches(records).next().and_then(|(_, batch)| BatchInfo::read(batch));
-    first.is_some_and(|info| info.crc_valid)
+/// Whether no client or broker puts this number into a field.
+fn is_impossible(catalog: &Catalog, field: &Field, number: i64) -> bool {
+    /// Up to the year 3000, in milliseconds. Negative times are special, such as -2 for the earliest offset.
+    const TIMES: RangeInclusive<i64> = -16..=32_503_680_000_000;
+    /// Up to an hour.
+    const THROTTLE_TIMES: RangeInclusive<i64> = -1..=3_600_000;
+    const PORTS: RangeInclusive<i64> = -1..=0xffff;
+    const PARTITIONS: RangeInclusive<i64> = -1..=1_000_000;
+    let possible = match &*field.name {
+        _ if field.is_error_code => {
+            let codes = field.enumeration.and_then(|id| catalog.enumerations().get(id));
+            return codes.is_some_and(|codes| codes.code(number).is_none());
+        }
+        _ if field.meaning == Some(Meaning::Partition) => PARTITIONS,
+        "ThrottleTimeMs" => THROTTLE_TIMES,
+        "Port" => PORTS,
+        name if ["Timestamp", "TimestampMs", "TimeMs"].iter().any(|end| name.ends_with(end)) => TIMES,
+        _ => return false,
+    };
+    // The largest number stands for "never".
+    !possible.contains(&number) && number != i64::MAX
+}
+
+/// Whether the bytes of a field are exactly one of the payloads that it may have, such as an assignment.
+fn is_payload(catalog: &Catalog, field: &Field, bytes: &[u8]) -> bool {
+    let plans = catalog.payloads(&field.path).iter().filter_map(|payload| payload_plan(catalog, payload.schema, bytes));
+    let mut with_structure = plans.filter(|plan| plan.kind == SchemaKind::Data && plan.fields().len() > 1);
+    with_structure.any(|plan| dissect_payload::<dyn Visitor>(plan, bytes, &mut NullVisitor).is_exact())
+}
+
+fn first_batch(records: &[u8]) -> Option<BatchInfo> {
+    BatchInfo::batches(records).next().and_then(|(_, batch)| BatchInfo::read(batch))
 }
 
 #[allow(clippy::struct_excessive_bools, reason = "independent properties")]
@@ -196,6 +236,7 @@ struct Evidence<'b, 'p> {
     is_cut: bool,
     has_unknown_tags: bool,
     has_binary_text: bool,
+    has_huge_number: bool,
     has_checksum: bool,
     fields: DefaultHasher,
 }
@@ -218,6 +259,9 @@ impl Evidence<'_, '_> {
         };
         let controls = valid.chars().filter(|char| char.is_control()).count() as i32;
         self.has_binary_text |= controls > 0;
+        if cost::text(valid.as_bytes()).is_none() {
+            return -CONTRADICTION;
+        }
         // In the middle of a text, any character passes for the length of a compact string.
         let is_binary = |at: u32| self.bytes.get(at as usize).map(|byte| !(b' '..=b'~').contains(byte));
         let has_start = is_binary(span.start) == Some(true);
@@ -229,6 +273,17 @@ impl Evidence<'_, '_> {
         self.names += u32::from(controls == 0 && valid.len() >= 3 && (is_long_length || has_end && !is_cut));
         // Random bytes are text with a probability of about one half per byte.
         (if is_cut { 0 } else { 6 }) + start.len() as i32 - 8 * controls
+    }
+
+    /// Weighs the contents of a field of bytes.
+    fn bytes(&mut self, member: Member<'_>, bytes: &[u8]) -> i32 {
+        let field = member.field().filter(|field| field.role == FieldRole::Payload);
+        if field.is_some_and(|field| is_payload(self.catalog, field, bytes)) {
+            self.names += 1;
+            // The strings of another reading would get a bit for each byte.
+            return 6 + bytes.len().min(64) as i32;
+        }
+        4
     }
 
     fn add(&mut self, bits: i32) {
@@ -263,9 +318,15 @@ impl<'p> Visitor<'p> for Evidence<'_, 'p> {
         if let Some(field) = member.field() {
             field.name.hash(&mut self.fields);
         }
+        if let (Value::Int(number), Some(field)) = (value, member.field()) {
+            self.has_huge_number |= cost::number(Some(field), field.ty, number).is_some_and(|bits| bits > HUGE_BITS);
+        }
         let bits = match value {
-            Value::Bool(_) if self.bytes.get(span.start as usize).is_some_and(|byte| *byte > 1) => -CONTRADICTION / 2,
+            Value::Bool(_) if self.bytes.get(span.start as usize).is_some_and(|byte| *byte > 1) => -CONTRADICTION,
             Value::Bool(_) => 5,
+            Value::Int(number) if member.field().is_some_and(|field| is_impossible(self.catalog, field, number)) => {
+                -CONTRADICTION
+            }
             Value::Int(code) => match member.enumeration() {
                 // Most bytes of a message are zeros.
                 _ if span.len == 1 && code == 0 => 0,
@@ -279,9 +340,14 @@ impl<'p> Visitor<'p> for Evidence<'_, 'p> {
             },
             Value::String(Some(text)) if !text.is_empty() => self.text(text, span, false),
             Value::String(_) => 2,
-            Value::Bytes(Some(bytes)) if !bytes.is_empty() => 4,
+            Value::Bytes(Some(bytes @ [_, ..])) => self.bytes(member, bytes),
             Value::Records(Some(records @ [_, ..])) => {
-                self.has_checksum = self.has_checksum || starts_with_sound_batch(records);
+                if !self.has_checksum
+                    && let Some(batch) = first_batch(records)
+                {
+                    self.names += 1;
+                    self.has_checksum = batch.crc_valid;
+                }
                 0
             }
             _ => 0,

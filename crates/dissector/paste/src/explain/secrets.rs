@@ -13,8 +13,8 @@ use kafkascope_protocol::wire::frame::{SIZE_LENGTH, frame_size};
 use kafkascope_protocol::wire::kerberos;
 use kafkascope_traffic::other_protocols::{OtherProtocol, identify_protocol};
 
-use super::ranking::Kind;
-use super::readings::{Form, Framing, Reading, requests, responses, responses_of};
+use super::ranking::{Kind, Ranked};
+use super::readings::{Basis, Form, Framing, Reading, requests, responses, responses_of};
 use super::score::score;
 use super::{Explained, Finding, Hint, conclude, rank};
 
@@ -24,19 +24,22 @@ pub(super) struct Policy<'a, 'p> {
     pub(super) bytes: &'a [u8],
     pub(super) hint: &'a Hint,
     pub(super) framings: &'a [Framing],
+    /// The best reading, if there is one.
+    pub(super) winner: Option<&'a Ranked<'p>>,
     pub(super) show_secrets: bool,
 }
 
 impl<'p> Policy<'_, 'p> {
     /// Returns the chosen reading, unless it would show a secret.
     pub(super) fn apply(&self, chosen: Explained<'p>) -> Explained<'p> {
-        let Self { layouts, bytes, hint, framings, show_secrets } = *self;
+        let Self { layouts, bytes, hint, framings, winner, show_secrets } = *self;
+        let kind = winner.map(Kind::of);
         let catalog = layouts.catalog();
         // A checksum proves where the fields are, so what else the bytes resemble is no evidence.
-        if self.kind_of(&chosen) == Kind::FlawlessWithChecksum {
+        if kind == Some(Kind::FlawlessWithChecksum) && matches!(chosen.finding, Finding::Message { .. }) {
             return chosen;
         }
-        if let Some(explained) = explain_secret(catalog, bytes, hint, framings)
+        if let Some(explained) = explain_secret(catalog, bytes, hint, framings, kind)
             && (!show_secrets || matches!(explained.finding, Finding::Payload(_)))
         {
             return explained;
@@ -50,19 +53,17 @@ impl<'p> Policy<'_, 'p> {
         }
         withhold_misread_response(layouts, bytes, hint, framings, &chosen).unwrap_or(chosen)
     }
-
-    fn kind_of(&self, explained: &Explained<'p>) -> Kind {
-        let Finding::Message { fit, .. } = explained.finding else { return Kind::Flawed };
-        let mut framings = self.framings.iter();
-        let Some(framing) = framings.find(|framing| framing.is_at(explained.start, fit.layout.has_size)) else {
-            return Kind::Flawed;
-        };
-        score(self.layouts.catalog(), &framing.reading(explained.finding, 0), self.bytes).kind
-    }
 }
 
-/// Explains a SASL token, or a request that has to be sealed. `None` for all other bytes.
-fn explain_secret<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, framings: &[Framing]) -> Option<Explained<'p>> {
+/// Explains a SASL token, or a request that has to be sealed. `None` for all other bytes. `kind` is the
+/// evidence for their best reading.
+fn explain_secret<'p>(
+    catalog: &'p Catalog,
+    bytes: &[u8],
+    hint: &Hint,
+    framings: &[Framing],
+    kind: Option<Kind>,
+) -> Option<Explained<'p>> {
     if matches!(hint, Hint::ResponseOf(..)) {
         return None;
     }
@@ -70,7 +71,8 @@ fn explain_secret<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, framings:
         return Some(explained);
     }
     let Some(mut reading) = stated_request(catalog, bytes, framings) else {
-        return explain_kerberos_response(catalog, bytes, hint, framings).or_else(|| explain_token(catalog, bytes));
+        return explain_kerberos_response(catalog, bytes, hint, framings)
+            .or_else(|| explain_token(catalog, bytes, kind));
     };
     let (frame, truncated) = (bytes.get(reading.start..)?, reading.missing().unwrap_or(0));
     let Finding::Message { fit, .. } = &mut reading.finding else { return None };
@@ -191,7 +193,7 @@ fn may_show_secret(catalog: &Catalog, bytes: &[u8], framings: &[Framing], guess:
         return false;
     }
     let reading =
-        Reading { start: guess.start, form: Form::Unsized, finding: guess.finding, prior: 0, contradicts_hint: false };
+        Reading { start: guess.start, form: Form::Unsized, finding: guess.finding, prior: 0, basis: Basis::Guess };
     let has_token = find_broker_token(bytes).is_some();
     match guess.finding {
         Finding::Message { fit, .. } => {
@@ -298,13 +300,16 @@ fn explain_kerberos_response<'p>(
     (!ranked.is_empty()).then(|| conclude(catalog, bytes, hint, &ranked))
 }
 
-fn explain_token<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Option<Explained<'p>> {
+fn explain_token<'p>(catalog: &'p Catalog, bytes: &[u8], kind: Option<Kind>) -> Option<Explained<'p>> {
     /// A token may follow the remains of a header.
     const MAX_HEADER: usize = 64;
     let is_kerberos = [0, SIZE_LENGTH].iter().any(|start| bytes.get(*start..).is_some_and(kerberos::starts_like_token));
+    // An error code and a text with its length resemble the user and the password of PLAIN. But a token doesn't start
+    // with four zeros, neither with its size nor without it.
+    let is_text_of_message = kind == Some(Kind::FlawlessWithName) && bytes.starts_with(&[0; 4]) && !is_token(bytes);
     let remark = if is_kerberos {
         "this starts like a Kerberos token, but isn't exactly one of a known kind; to see the bytes, use --show-secrets"
-    } else if is_bare_token(bytes) || matches!(find_broker_token(bytes), Some(0..=4)) {
+    } else if is_bare_token(bytes) && !is_text_of_message || matches!(find_broker_token(bytes), Some(0..=4)) {
         "this looks like a SASL token; to decode it, use --as sasl-plain, sasl-scram or sasl-oauthbearer"
     } else if matches!(identify_protocol(bytes), Some(OtherProtocol::RecordBatch(_))) {
         return None;
