@@ -1,11 +1,13 @@
-//! `explain` with a valid response of real traffic, and nothing else. The capture that it is from says what it is.
+//! `explain` with one message of real traffic, and nothing else. The capture that it is from says what it is.
+
+mod rates;
 
 use std::collections::BTreeMap;
 
 use kafkascope::explain::{Explained, Finding, Hint, explain};
 use kafkascope::protocol::ApiKey;
 use kafkascope::{Capture, Message, encode_response};
-use kafkascope_testing::{capture_path, catalog};
+use kafkascope_testing::{capture_path, catalog, hex};
 use serde_json::{Value, json};
 
 use crate::kafkascope;
@@ -118,4 +120,66 @@ fn a_damaged_response_is_no_certain_request_of_an_unknown_version() {
     let content = &frame[4..frame.len() - 1];
     let size = u32::try_from(content.len()).unwrap().to_be_bytes();
     assert!(first(&[&size, content].concat(), &Hint::None).guessed);
+}
+
+/// Its bytes also fit `InitProducerId` v6 exactly, with the error code 28025.
+#[test]
+fn a_request_with_a_compact_client_id_is_no_response() {
+    let frame = hex("00000020 0012 0003 00000001 0a 6d792d636c69656e74 00 06 6d796c6962 06 302e312e30 00");
+    let answer = first(&frame, &Hint::None);
+    assert!(matches!(answer.finding, Finding::Message { key: ApiKey::API_VERSIONS, version: 3, .. }));
+    assert_eq!(candidates(&answer), ["ApiVersionsRequest v3"]);
+}
+
+/// With the API key, the size reads as 1.7 MB, and the version as the key of Fetch.
+#[test]
+fn a_request_with_a_size_of_two_bytes_keeps_its_api() {
+    let answer = first(&hex("001a 0014 0001 00000001 ffff 00000001 0006 6f7264657273 00001388"), &Hint::None);
+    assert!(matches!(answer.finding, Finding::Message { key: ApiKey(20), version: 1, .. }), "{:?}", answer.remarks);
+}
+
+#[test]
+fn an_impossible_value_counts_against_a_reading() {
+    // ListOffsets v1 for partition 0 of "orders" has an error code, a timestamp and an offset.
+    let response =
+        |values: &str| hex(&format!("0000002a 00000020 00000001 0006 6f7264657273 00000001 00000000 {values}"));
+    let is_probable = |values| first(&response(values), &Hint::None).remarks.concat().contains("probably ListOffsets");
+    assert!(is_probable("0003 0000018bcfe56800 000000000000002a"));
+    assert!(!is_probable("0300 0000018bcfe56800 000000000000002a"));
+    assert!(!is_probable("0003 00018bcfe5680000 000000000000002a"));
+}
+
+/// The correlation id of this Heartbeat response reads as Metadata v1, so it may as well be a malformed request.
+#[test]
+fn close_readings_are_both_named() {
+    let answer = first(&hex("0000000a 00030001 00000000 001b"), &Hint::None);
+    let names = candidates(&answer);
+    assert!(names[0] == "MetadataRequest v1" && names[1].contains("Response"), "{names:?}");
+    assert!(!answer.remarks.concat().contains("probably"), "{:?}", answer.remarks);
+}
+
+#[test]
+fn valid_responses_without_their_size_are_not_blamed() {
+    // The correlation id 3 is no size, and the assignment proves where the fields are.
+    let sync = "00000003 0000 0000001a 0001 00000001 0006 6f7264657273 00000001 00000000 ffffffff";
+    // From its second byte on, this looks like a frame of 1,024 bytes.
+    let join = "00000004 00 00000000 001a ffffffff 00 00 01 00 01 01 00";
+    for (bytes, name) in [(sync, "SyncGroupResponse"), (join, "JoinGroupResponse")] {
+        let answer = explained(&[], &hex(bytes));
+        assert!(answer["candidates"][0]["name"].as_str().unwrap().starts_with(name), "{answer}");
+        assert_eq!(answer["faults"], json!([]));
+    }
+}
+
+/// The error code and the text have a zero before each, like the user and the password of PLAIN.
+#[test]
+fn an_error_text_is_no_sasl_token() {
+    let text = b"Entity type 'region' is not supported here";
+    let body = [&hex("00000000 0023 002a")[..], text, &[0; 4]].concat();
+    let answer = first(&body, &Hint::None);
+    assert!(candidates(&answer).contains(&"DescribeClientQuotasResponse v0"), "{:?}", answer.remarks);
+}
+
+fn candidates<'e>(answer: &'e Explained<'_>) -> Vec<&'e str> {
+    answer.candidates.iter().map(|candidate| &*candidate.name).collect()
 }
