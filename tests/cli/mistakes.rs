@@ -194,7 +194,7 @@ fn pasted_pairs_are_checked() {
     let explain = |group| run(&["explain"], pasted(&[request.clone(), response(group)]));
     let violations = |text: &str| text.lines().filter(|line| line.starts_with(['e', 'w', 'n'])).count();
     assert!(violations(&explain(b"b")) > 0 && !explain(b"b").contains("0.0.0.0"), "{}", explain(b"b"));
-    assert!(explain(b"b").contains("error: the broker put a wrong name or id into its DeleteGroups response. "));
+    assert!(explain(b"b").contains("error: the broker misnamed a result of DeleteGroups. "));
     assert_eq!(violations(&explain(b"a")), 0);
 }
 

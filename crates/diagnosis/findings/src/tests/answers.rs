@@ -57,17 +57,17 @@ fn compares_subjects() {
     let second = |partition| ("topics[0].partitions[1].partitionIndex", int(partition));
     assert_eq!(
         pair("OffsetCommit", 8, &[orders(), second(1)], &[orders()]),
-        ["left results out of its OffsetCommit response. The v8 response has no result for partition 1 of topic \
+        ["left out results of OffsetCommit. The v8 response has no result for partition 1 of topic \
              \"orders\"."]
     );
     assert_eq!(
         pair("OffsetCommit", 8, &[orders()], &[("topics[0].name", text("a\nb"))]),
-        ["put a wrong name or id into its OffsetCommit response. The v8 request names partition 0 of topic \
+        ["misnamed a result of OffsetCommit. The v8 request names partition 0 of topic \
           \"orders\", but the result is for partition 0 of topic \"a\\nb\", which is not in the request."]
     );
     assert_eq!(
         pair("OffsetCommit", 8, &[orders()], &[orders(), second(1)]),
-        ["answered OffsetCommit with results that weren't asked for. Its v8 response has a result for partition 1 \
+        ["answered OffsetCommit with surplus results. Its v8 response has a result for partition 1 \
           of topic \"orders\" that the request doesn't name."]
     );
     assert_eq!(
@@ -129,7 +129,7 @@ fn compares_the_partitions_of_produce_and_fetch() {
     let request = [("acks", int(1)), ("topicData[0].name", text("orders"))];
     assert_eq!(
         pair("Produce", 9, &request, &[("responses[0].name", text("other"))]),
-        ["put a wrong name or id into its Produce response. The v9 request names partition 0 of topic \"orders\", \
+        ["misnamed a result of Produce. The v9 request names partition 0 of topic \"orders\", \
           but the result is for partition 0 of topic \"other\", which is not in the request."]
     );
     let unanswered = || Fetch::at(0, 0, []).set("responses", empty());
@@ -567,4 +567,17 @@ fn a_commit_may_expire_or_end_with_its_broker() {
     assert_eq!([lost(-1, None), lost(60_000, None)], [Some(Severity::Error); 2]);
     assert_eq!(lost(-1, Some(Side::Request)), Some(Severity::Note));
     assert_eq!([lost(-1, Some(Side::Response)), lost(0, None), lost(50, None)], [None; 3]);
+}
+
+#[test]
+fn an_error_under_an_empty_topic_name_is_not_about_the_requested_topic() {
+    const TOPIC_AUTHORIZATION_FAILED: i64 = 29;
+    let filter_for = |name| {
+        let error = ("topics[0].partitions[0].errorCode", int(TOPIC_AUTHORIZATION_FAILED));
+        let request = [("topics[0].name", text("orders"))];
+        let findings = check(exchange("OffsetCommit", 8, &request, &[("topics[0].name", text(name)), error]).capture);
+        findings.into_iter().find(|finding| finding.info.name == "authorization-failed").unwrap().filter
+    };
+    assert!(filter_for("orders").contains("topic=orders"));
+    assert!(!filter_for("").contains("topic="));
 }

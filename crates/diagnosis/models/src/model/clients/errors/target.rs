@@ -1,5 +1,6 @@
 //! What an error code in a response is about.
 
+use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::{
     COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, GROUP_AUTHORIZATION_FAILED, NOT_COORDINATOR,
     TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
@@ -44,6 +45,7 @@ pub(super) struct Subjects {
     requested: [(Field, Option<Symbol>); NAME_FIELDS.len()],
     /// Whether coordinator keys are transactional ids rather than groups. Only the request says so.
     has_transaction_keys: Option<bool>,
+    is_metadata: bool,
 }
 
 impl Subjects {
@@ -53,6 +55,7 @@ impl Subjects {
             requested: NAME_FIELDS.map(|field| (field, request.and_then(|request| request.single(field)))),
             has_transaction_keys: request
                 .map(|request| request.top().int(Field::CoordinatorType) == Some(TRANSACTION_KEY_TYPE)),
+            is_metadata: response.key == Some(ApiKey::METADATA),
         }
     }
 
@@ -71,7 +74,7 @@ impl Subjects {
     }
 
     fn named_by(&self, row: Row<'_, '_>, field: Field) -> Option<Subject> {
-        let name = row.name(field).or_else(|| self.requested_name(field))?;
+        let name = row.name(field).or_else(|| self.requested_name(row, field))?;
         Some(match field {
             Field::Topic => self.client.topic(name),
             Field::Transaction => self.client.transaction(name),
@@ -80,7 +83,12 @@ impl Subjects {
         })
     }
 
-    fn requested_name(&self, field: Field) -> Option<Symbol> {
+    fn requested_name(&self, row: Row<'_, '_>, field: Field) -> Option<Symbol> {
+        // These rows are listed under a topic's name. If that name is empty, they aren't about the requested topic.
+        let is_under_topic = self.is_metadata || row.int(Field::Partition).is_some();
+        if field == Field::Topic && is_under_topic {
+            return None;
+        }
         let (_, name) = self.requested.iter().find(|(known, _)| *known == field)?;
         *name
     }
