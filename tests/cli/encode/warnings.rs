@@ -22,7 +22,8 @@ fn warns_about_batches_that_kafka_refuses() {
         (json!([{ "records": [{}] }, { "records": [{}] }]), "exactly one for each partition"),
         (json!([]), "there is no batch"),
         (json!("AAAA"), "less than any header"),
-        (json!({ "crc": 1, "records": [{}] }), "always computed"),
+        (json!({ "crc": 1, "records": [{}] }), "differs from that of the records; these are always computed"),
+        (json!({ "crc": 1, "compression": "gzip", "records": [{}] }), "without an edit, because compressors differ"),
     ] {
         let printed = warnings(&produce(&records));
         assert!(printed.contains(expected), "{printed}");

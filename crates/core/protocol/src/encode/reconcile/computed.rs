@@ -1,9 +1,10 @@
 //! Compares the checksums and lengths that the JSON states with those that are written.
 //!
-//! A stated one may be outdated, or may have been edited to make a corrupt batch. Nothing tells these apart, so both
-//! get a warning.
+//! A stated one may be outdated, may be that of another compressor's output, or may have been edited to make a corrupt
+//! batch. Nothing tells these apart, so all get a warning.
 
 use super::Reconciler;
+use crate::encode::batch::CODEC_BITS;
 use crate::encode::json::batches::{Codecs, any_batch};
 use crate::encode::json::members::int64;
 use crate::encode::value::{Json, Object};
@@ -13,6 +14,9 @@ use crate::wire::batch::{LOG_OVERHEAD, batch_header, length_and_magic};
 
 const DIFFERS: &str = "a crc or length differs from that of the records; these are always computed, so for a wrong \
     one, give the records field in base64";
+const DIFFERS_IF_COMPRESSED: &str = "a compressed batch gets another crc or length than the JSON has, which also \
+    happens without an edit, because compressors differ; these are always computed, so for exact bytes, give the \
+    records field in base64";
 
 impl Reconciler<'_> {
     /// Checks a records field of an object, whose batches have been reconciled.
@@ -20,8 +24,9 @@ impl Reconciler<'_> {
         let Some(batches) = object.get(field.key()).and_then(Json::as_array) else { return };
         let stated_size = object.get(&format!("_{}SizeInBytes", field.key()));
         let states_header = |batch: &Json| batch.get("crc").is_some() || batch.get("batchLength").is_some();
+        let warning = if batches.iter().any(is_compressed) { DIFFERS_IF_COMPRESSED } else { DIFFERS };
         // Encoding the batches a second time is only worth it if there is something to learn.
-        if stated_size.is_none() && !batches.iter().any(states_header) || self.warnings.contains(DIFFERS) {
+        if stated_size.is_none() && !batches.iter().any(states_header) || self.warnings.contains(warning) {
             return;
         }
         let mut size = 0;
@@ -30,14 +35,18 @@ impl Reconciler<'_> {
             let Ok(encoded) = any_batch(batch, Codecs::Apply) else { return };
             let (length, crc) = length_and_crc(&encoded).unzip();
             if differs(batch.get("batchLength"), length) || differs(batch.get("crc"), crc) {
-                return self.warn(DIFFERS);
+                return self.warn(warning);
             }
             size += encoded.len();
         }
         if differs(stated_size, size.try_into().ok()) {
-            self.warn(DIFFERS);
+            self.warn(warning);
         }
     }
+}
+
+fn is_compressed(batch: &Json) -> bool {
+    batch.get("attributes").and_then(int64).is_some_and(|attributes| attributes & i64::from(CODEC_BITS) != 0)
 }
 
 fn differs(stated: Option<&Json>, computed: Option<i64>) -> bool {
