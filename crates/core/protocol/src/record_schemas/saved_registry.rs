@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
@@ -29,8 +29,8 @@ const SERVER_PAGE: usize = 1000;
 pub struct SavedRegistry {
     /// By id, then by context.
     ids: HashMap<SchemaId, BTreeMap<String, Entry>>,
-    /// By qualified subject, then by version.
-    subjects: HashMap<String, BTreeMap<i32, Version>>,
+    /// By qualified subject.
+    subjects: HashMap<String, Versions>,
     /// The last list has as many rows as a full page.
     is_cut: bool,
     /// Rows whose id or schema can't be read.
@@ -44,17 +44,30 @@ type Lookup = Arc<Result<Registered, LookupError>>;
 /// What an id means in one context.
 struct Entry {
     schema: Lookup,
-    /// Without the context, once for each version that has the id.
-    subjects: Vec<String>,
+    /// How many versions of each subject have the id. The names lack the context.
+    subjects: BTreeMap<String, usize>,
     /// Rows disagree about the schema.
     has_conflict: bool,
+}
+
+/// The versions of a subject.
+#[derive(Default)]
+struct Versions {
+    all: BTreeMap<i32, Version>,
+    /// The numbers of those that aren't soft-deleted.
+    live: BTreeSet<i32>,
+}
+
+impl Versions {
+    fn latest(&self) -> Option<&Version> {
+        self.all.get(self.live.last()?)
+    }
 }
 
 struct Version {
     schema: Lookup,
     /// Its number and its GUID.
     ids: [Option<SchemaId>; 2],
-    is_deleted: bool,
 }
 
 impl SavedRegistry {
@@ -102,10 +115,10 @@ impl SavedRegistry {
         for id in ids.into_iter().flatten() {
             let entry = self.ids.entry(id).or_default().entry(subject.context.to_owned()).or_insert_with(|| Entry {
                 schema: Arc::clone(&schema),
-                subjects: Vec::new(),
+                subjects: BTreeMap::new(),
                 has_conflict: false,
             });
-            entry.subjects.push(subject.name.to_owned());
+            *entry.subjects.entry(subject.name.to_owned()).or_default() += 1;
             if entry.schema == schema {
                 schema = Arc::clone(&entry.schema);
             } else if entry.schema.is_err() {
@@ -118,7 +131,12 @@ impl SavedRegistry {
         if let Some(version) = version {
             // In the `_schemas` topic, a later row replaces an earlier one.
             let versions = self.subjects.entry(subject.to_string()).or_default();
-            let replaced = versions.insert(version, Version { schema, ids, is_deleted });
+            if is_deleted {
+                versions.live.remove(&version);
+            } else {
+                versions.live.insert(version);
+            }
+            let replaced = versions.all.insert(version, Version { schema, ids });
             if replaced.is_some_and(|replaced| replaced.ids == ids) {
                 self.release_ids(subject, ids);
             }
@@ -129,15 +147,16 @@ impl SavedRegistry {
     /// Soft-deletes the versions of a subject up to the `last` one.
     fn delete_subject(&mut self, subject: Subject<'_>, last: i32) {
         let Some(versions) = self.subjects.get_mut(&subject.to_string()) else { return };
-        for (_, version) in versions.range_mut(..=last) {
-            version.is_deleted = true;
+        while versions.live.first().is_some_and(|first| *first <= last) {
+            versions.live.pop_first();
         }
     }
 
     /// Deletes a version permanently.
     fn remove_version(&mut self, subject: Subject<'_>, version: i32) {
         let Some(versions) = self.subjects.get_mut(&subject.to_string()) else { return };
-        if let Some(removed) = versions.remove(&version) {
+        versions.live.remove(&version);
+        if let Some(removed) = versions.all.remove(&version) {
             self.release_ids(subject, removed.ids);
         }
     }
@@ -147,8 +166,10 @@ impl SavedRegistry {
         for id in ids.iter().flatten() {
             let Some(contexts) = self.ids.get_mut(id) else { continue };
             let Some(Entry { subjects, .. }) = contexts.get_mut(subject.context) else { continue };
-            if let Some(position) = subjects.iter().rposition(|name| name == subject.name) {
-                subjects.swap_remove(position);
+            let Some(uses) = subjects.get_mut(subject.name) else { continue };
+            *uses -= 1;
+            if *uses == 0 {
+                subjects.remove(subject.name);
             }
             if subjects.is_empty() {
                 contexts.remove(subject.context);
@@ -205,7 +226,7 @@ impl Registry for SavedRegistry {
         };
         if let Some(subject) = subject.map(Subject::parse) {
             prefer(&|context, _| !context.is_empty() && context == subject.context);
-            prefer(&|_, entry| entry.subjects.iter().any(|name| name == subject.name));
+            prefer(&|_, entry| entry.subjects.contains_key(subject.name));
         }
         prefer(&|context, _| context.is_empty());
         let Some(((first, entry), others)) = candidates.split_first() else { return Err(self.missing()) };
@@ -229,15 +250,15 @@ impl Registry for SavedRegistry {
     fn reference(&self, reference: &Reference) -> Result<Registered, LookupError> {
         let versions = self.subjects.get(&Subject::parse(&reference.subject).to_string());
         let found = versions.and_then(|versions| match reference.version {
-            -1 => versions.values().rfind(|version| !version.is_deleted).or_else(|| versions.values().next_back()),
-            version => versions.get(&version),
+            -1 => versions.latest().or_else(|| versions.all.values().next_back()),
+            version => versions.all.get(&version),
         });
         found.map_or_else(|| Err(self.missing()), |version| Result::clone(&version.schema))
     }
 
     fn latest(&self, subject: &str) -> Result<Registered, LookupError> {
         let versions = self.subjects.get(&Subject::parse(subject).to_string()).ok_or_else(|| self.missing())?;
-        let found = versions.values().rfind(|version| !version.is_deleted).ok_or(LookupError::Missing)?;
+        let found = versions.latest().ok_or(LookupError::Missing)?;
         Result::clone(&found.schema)
     }
 
@@ -309,10 +330,12 @@ impl Loader {
     fn add_deletion(&mut self, json: &Value) {
         let text = |key| json.get(key).and_then(Value::as_str);
         let (Some(subject), Some(version)) = (text("subject"), number(json, "version")) else { return };
+        // A reference to a schema also has a subject and a version.
+        let names_schema = json.get("id").is_some() || json.get("name").is_some();
         match text("keytype") {
             Some("SCHEMA") => self.schema_key = Some((subject.to_owned(), version)),
             // This is the value of a record with the key type `DELETE_SUBJECT`.
-            None if json.get("id").is_none() => self.registry.delete_subject(Subject::parse(subject), version),
+            None if !names_schema => self.registry.delete_subject(Subject::parse(subject), version),
             _ => {}
         }
     }

@@ -112,6 +112,8 @@ fn deletions_in_the_schemas_topic_count() {
         log.push_str(&line);
         SavedRegistry::parse(&log).unwrap()
     };
+    let reference = json!({ "name": "a.proto", "subject": "a", "version": 2 });
+    assert_eq!(text(append(reference.to_string()).latest("a")), "second");
     let registry = append(json!({ "subject": "a", "version": 2 }).to_string());
     assert_eq!(registry.latest("a"), Err(LookupError::Missing));
     assert_eq!(by_id(&registry, 2, None), "second");
