@@ -123,43 +123,75 @@ impl Subject {
 
 fn in_line(words: &[Word]) -> Option<Size> {
     let line = Line::of(words);
-    let (mut size, mut limit) = (None, None);
-    // The words that announce a number hold until it comes, or until the line goes on to something else.
-    let mut subject = None;
-    let mut is_limit = false;
+    let mut announcement = Announcement::default();
+    let (mut size, mut compared_limit, mut named_limit) = (None, None, None);
     for (position, word) in words.iter().enumerate() {
         let (before, rest) = words.split_at(position);
-        match (*word, before) {
-            (Word::Limit | Word::Exceeds, _) => is_limit = true,
-            (Word::Size, _) if !is_limit => subject = Some(Subject::after(before)),
-            // In "frame too large: 5000", no word says that it is a size.
-            (Word::Complaint, [.., Word::Frame] | [.., Word::Frame, Word::Filler]) if is_too(rest) => {
-                subject = Some(Subject::Frame);
-            }
-            (Word::Complaint, [.., Word::Message]) if is_too(rest) => subject = Some(Subject::Unknown),
-            (Word::Frame | Word::Message | Word::Failure, _) if !is_limit => subject = None,
-            (Word::Other, _) => (subject, is_limit) = (None, false),
-            (Word::Number(number), _) => {
-                let has_unit = matches!(rest, [_, Word::Bytes, ..] | [_, Word::Filler, Word::Bytes, ..]);
-                if std::mem::take(&mut is_limit) && (size.is_some() || subject.is_some() || !has_unit) {
-                    limit = limit.or(Some(number));
-                    continue;
-                }
-                let subject = match subject.take() {
-                    Some(subject) => subject,
-                    None if has_unit && matches!(before, [.., Word::Frame, Word::Of]) => Subject::Frame,
-                    None if has_unit => Subject::Other,
-                    None => continue,
-                };
+        let Word::Number(number) = *word else {
+            announcement.read(*word, before, rest);
+            continue;
+        };
+        let has_unit = matches!(rest, [_, Word::Bytes, ..] | [_, Word::Filler, Word::Bytes, ..]);
+        let may_be_limit = size.is_some() || announcement.subject.is_some() || !has_unit;
+        match announcement.limit.take() {
+            Some(Limit::Compared) if may_be_limit => compared_limit = compared_limit.or(Some(number)),
+            Some(Limit::Named) if may_be_limit => named_limit = named_limit.or(Some(number)),
+            _ => {
+                let subject = announcement.take_subject(before, has_unit);
                 let number = if line.is_adjusted { number.saturating_sub(4) } else { number };
-                if size.is_none() && line.is_frame_size(subject, number) {
+                if size.is_none() && subject.is_some_and(|subject| line.is_frame_size(subject, number)) {
                     size = Some(number);
                 }
             }
+        }
+    }
+    Some(Size { number: size?, limit: compared_limit.or(named_limit) })
+}
+
+/// How a line introduces a limit.
+#[derive(Clone, Copy)]
+enum Limit {
+    /// Only by a name, which may be that of any setting.
+    Named,
+    /// By a comparison, as in "larger than 4000".
+    Compared,
+}
+
+/// What the words so far say about the next number. It holds until the number comes, or until the line goes on to
+/// something else.
+#[derive(Default)]
+struct Announcement {
+    /// The number is the size of this.
+    subject: Option<Subject>,
+    limit: Option<Limit>,
+}
+
+impl Announcement {
+    /// `rest` starts with the word.
+    fn read(&mut self, word: Word, before: &[Word], rest: &[Word]) {
+        match (word, before) {
+            (Word::Exceeds, _) => self.limit = Some(Limit::Compared),
+            (Word::Limit, _) => self.limit = self.limit.or(Some(Limit::Named)),
+            (Word::Size, _) if self.limit.is_none() => self.subject = Some(Subject::after(before)),
+            // In "frame too large: 5000", no word says that it is a size.
+            (Word::Complaint, [.., Word::Frame] | [.., Word::Frame, Word::Filler]) if is_too(rest) => {
+                self.subject = Some(Subject::Frame);
+            }
+            (Word::Complaint, [.., Word::Message]) if is_too(rest) => self.subject = Some(Subject::Unknown),
+            (Word::Frame | Word::Message | Word::Failure, _) if self.limit.is_none() => self.subject = None,
+            (Word::Other, _) => *self = Self::default(),
             _ => {}
         }
     }
-    Some(Size { number: size?, limit })
+
+    /// What the number after these words is the size of, if it is a size.
+    fn take_subject(&mut self, before: &[Word], has_unit: bool) -> Option<Subject> {
+        match self.subject.take() {
+            None if has_unit && matches!(before, [.., Word::Frame, Word::Of]) => Some(Subject::Frame),
+            None if has_unit => Some(Subject::Other),
+            subject => subject,
+        }
+    }
 }
 
 /// Whether the words start like "too large".

@@ -59,6 +59,8 @@ fn finds_sizes_in_any_wording() {
         ),
         ("Received frame with size in bytes: 5000 but maximum size in bytes is: 4000", 5000, Some(4000)),
         ("Adjusted frame length exceeds 8192: 8246 - discarded", 8242, Some(8192)),
+        ("Adjusted frame length exceeds 8192: 8246, max_retries=5", 8242, Some(8192)),
+        ("max.request.size=1048576 Invalid receive (size = 2000 larger than 1500)", 2000, Some(1500)),
         ("Adjusted frame length exceeds 104857600: 4294246401 - discarded", 0xfff4_fffd, Some(104_857_600)),
         ("CorruptedFrameException: negative pre-adjustment length field: -720899", telnet, None),
         ("Receive failed: Invalid response size -2147483555 (0..1000000000):", -2_147_483_555, Some(1_000_000_000)),
