@@ -14,7 +14,12 @@ const MAX_DIGITS: usize = 20;
 /// Only this much of a line is searched for the words before a number.
 const MAX_BEFORE: usize = 64;
 /// After these words, digits may be the bytes of another protocol.
-const NAMES_OF_BYTES: [&str; 8] = ["bytes", "data", "payload", "frame", "sent", "received", "recv", "got"];
+const NAMES_OF_BYTES: [&str; 13] = [
+    "bytes", "data", "payload", "frame", "sent", "received", "recv", "got", "answer", "answered", "reply", "replied",
+    "response",
+];
+/// These words can stand between such a name and its bytes.
+const LINKING_WORDS: [&str; 5] = ["is", "are", "was", "were", "with"];
 
 /// Whether some of what was read as bytes is more likely a number in a sentence.
 pub(super) fn has_number(text: &str, part: &Part) -> bool {
@@ -63,7 +68,7 @@ fn ranges(text: &str, part: &Part) -> impl Iterator<Item = Range<usize>> {
 /// Decimal numbers that follow words on their line.
 struct Digits<'t> {
     text: &'t str,
-    /// The last word before them, in lower case.
+    /// The last word before them that says what they are, in lower case.
     label: String,
 }
 
@@ -79,7 +84,9 @@ impl<'t> Digits<'t> {
         if before.contains("hex") || before.ends_with("\\x") {
             return None;
         }
-        let label = before.rsplit(|c: char| !c.is_alphabetic()).find(|word| word.len() > 1)?;
+        let mut words = before.rsplit(|c: char| !c.is_alphabetic()).filter(|word| word.len() > 1).peekable();
+        let last = *words.peek()?;
+        let label = words.find(|word| !LINKING_WORDS.contains(word)).unwrap_or(last);
         Some(Self { text: digits, label: label.to_owned() })
     }
 

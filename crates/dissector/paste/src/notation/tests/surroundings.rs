@@ -98,6 +98,8 @@ fn hex_without_letters_is_bytes_if_more_speaks_for_it() {
         ("got <Buffer 31 32 33 34 35 36 37 38>", 8),
         ("answer: 47 45 54 20", 4),
         ("received 15030300020250", 7),
+        ("The broker answered with 15030300020250", 7),
+        ("first bytes are 16030100", 4),
         ("sent: 00 00 00 20 00 03 00 01\nsent: 31 32 33 34", 12),
     ] {
         assert_eq!(parse_log(text.as_bytes()).unwrap().parts[0].bytes.len(), length, "{text}");
