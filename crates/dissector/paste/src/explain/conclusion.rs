@@ -35,6 +35,9 @@ pub(super) fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, rank
     if guessed && (*hint == Hint::None || candidates.len() > 1 || remarks.is_empty()) {
         remarks.push(remarks::guess(&candidates, hint, matches!(finding, Finding::Response(_)), decision.certainty));
     }
+    if !guessed {
+        remarks.extend(remarks::missing_size(bytes, decision.winner));
+    }
     let reason = reason::of_winner(catalog, hint, ranked);
     Explained { start: reading.start, end: bytes.len(), finding, guessed, candidates, remarks, stated: None, reason }
 }

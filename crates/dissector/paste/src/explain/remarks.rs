@@ -109,6 +109,15 @@ pub(super) fn remarks(catalog: &Catalog, bytes: &[u8], hint: &Hint, (reading, sc
     form.into_iter().chain(layout).chain(header).collect()
 }
 
+/// Says that a whole request has no size. Logs often leave it out, but so do new encoders.
+pub(super) fn missing_size(bytes: &[u8], (reading, score): &Ranked<'_>) -> Option<String> {
+    if !reading.is_request() || reading.form != Form::Unsized || !reading.has_header() || !score.is_exact {
+        return None;
+    }
+    let size = bytes.len() - reading.start;
+    Some(format!("the request has no size; on the wire, it must start with {size} as an int32"))
+}
+
 /// Returns the version of the reading and the one that the user gave, if they differ.
 fn other_version(hint: &Hint, reading: &Reading<'_>) -> Option<(i16, i16)> {
     let (version, hinted) = match (hint, reading.finding) {
