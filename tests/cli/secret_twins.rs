@@ -97,8 +97,8 @@ fn common_use(command: &str, option: &Arg) -> CommonUse {
     let together = |value: &str| CommonUse::Together(vec![format!("--{name} {value}")]);
     let declared = option.get_possible_values();
     match name {
-        // One is meant to show secrets, and the other does the same as a file name.
-        "show-secrets" | "read" => CommonUse::Never,
+        // The first is meant to show secrets, and the others only name a capture.
+        "show-secrets" | "read" | "tour" => CommonUse::Never,
         // The packets of twins have no checksums, and an empty slice is refused.
         "check-checksums" if command == "slice" => CommonUse::Never,
         "json" | "quiet" | "check-checksums" => CommonUse::Alone(""),

@@ -33,9 +33,9 @@ impl Rereading<'_> {
         let columns = FieldColumns::new(&fields, context.input.catalog).ok()?;
         let captures = self.open()?;
         let mut found =
-            Names { columns, decoding: context.input.decoding, bytes: captures.meter(), names: BTreeSet::new() };
+            Names { columns, decoding: context.input.decoding, bytes: captures.meter(), seen: BTreeSet::new() };
         pipeline::run(pipeline::Input::Captures(Box::new(self.messages(captures, context))), &mut found).ok()?;
-        Some(corrections(&typed.text, &found.names))
+        Some(corrections(&typed.text, &found.seen))
     }
 }
 
@@ -77,7 +77,7 @@ struct Names<'p> {
     columns: FieldColumns,
     decoding: DecodeOptions<'p>,
     bytes: Arc<AtomicU64>,
-    names: BTreeSet<String>,
+    seen: BTreeSet<String>,
 }
 
 impl<'p> Report<'p> for Names<'p> {
@@ -90,12 +90,12 @@ impl<'p> Report<'p> for Names<'p> {
     fn merge(&mut self, values: &mut Values) -> io::Result<()> {
         let values = std::mem::take(&mut values.0);
         let names = values.split(',').filter(|name| name.len() <= MAX_LENGTH);
-        self.names.extend(names.map(str::to_owned));
+        self.seen.extend(names.map(str::to_owned));
         Ok(())
     }
 
     fn is_done(&self) -> bool {
-        self.names.len() > MAX_NAMES || self.bytes.load(Ordering::Relaxed) > MAX_BYTES
+        self.seen.len() > MAX_NAMES || self.bytes.load(Ordering::Relaxed) > MAX_BYTES
     }
 }
 

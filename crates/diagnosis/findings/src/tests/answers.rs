@@ -91,7 +91,7 @@ fn names_subjects_of_all_kinds() {
         ("DeleteTopics", 6, ("topics[0].topicId", Datum::Uuid([255; 16])), "responses", "topic _____________________w"),
     ] {
         let findings = violations(exchange(api, version, &[request], &[(results, empty())]));
-        let expected = format!("of its {api} response. The v{version} response has no result for {subject}.");
+        let expected = format!("left out results of {api}. The v{version} response has no result for {subject}.");
         assert!(findings[0].statement().contains(&expected), "{}", findings[0].statement());
     }
 }

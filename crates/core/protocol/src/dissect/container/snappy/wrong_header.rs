@@ -49,7 +49,7 @@ impl WrongHeader {
             _ if !has_magic => &WRONG_MAGIC,
             HEADER_SIZE => return Vec::new(),
             MAGIC_SIZE => &NO_VERSIONS,
-            ..HEADER_SIZE => &TOO_SHORT,
+            _ if size < HEADER_SIZE => &TOO_SHORT,
             _ => &TOO_LONG,
         };
         vec![Self::BeforeChunks(size, rule)]
