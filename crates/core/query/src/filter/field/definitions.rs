@@ -303,7 +303,7 @@ fields! {
     }
     Forwarded {
         name: "forwarded",
-        about: "on the second leg of a proxy",
+        about: "a copy that a proxy passed on to the broker",
         ty: FieldType::Flag,
         extent: Extent::Connection,
         getter: Getter::Envelope(Flag(|message| message.is_forwarded())),
