@@ -160,7 +160,8 @@ fn library_and_program_agree() {
         keys.extend(without_context(&line).as_object().unwrap().keys().cloned());
     }
     let marks = "gap cutBy faults leftOut guessed assumedVersion _unreadableFrom _trailing _withheld _precision";
-    assert_eq!(Vec::from_iter(marks.split(' ').filter(|mark| !keys.contains(*mark))), [""; 0]);
+    let missing: Vec<_> = marks.split(' ').filter(|mark| !keys.contains(*mark)).collect();
+    assert_eq!(missing, [""; 0]);
 
     compare_edits();
 }
