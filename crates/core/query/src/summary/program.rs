@@ -211,7 +211,8 @@ fn error_fields<'p>(members: &[&'p Field], is_top: bool) -> Vec<(&'p Field, Role
     let is_topic_id = |field: &Field| field.topic == Some(TopicField::Id);
     // A partition is named by its topic. Its other strings, such as the metadata of an offset, are data.
     let is_partition = first(&is_number).is_some();
-    let may_name = |field: &Field| is_text(field) && !is_message(field) && (!is_partition || field.topic.is_some());
+    let is_topic = |field: &Field| field.topic.is_some() || field.meaning == Some(Meaning::Topic);
+    let may_name = |field: &Field| is_text(field) && !is_message(field) && (!is_partition || is_topic(field));
     let name = first(&|field| !is_top && may_name(field)).filter(|field| !is_topic_id(field));
     let topic_id = first(&|field| !is_top && is_topic_id(field));
     let codes = members.iter().copied().filter(|field| field.is_error_code).map(|field| (field, Role::Code));

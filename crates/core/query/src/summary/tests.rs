@@ -266,6 +266,15 @@ fn errors_have_name_and_place() {
 }
 
 #[test]
+fn errors_in_a_flat_list_of_partitions_name_their_topics() {
+    const STOP_REPLICA: i16 = 5;
+    let fenced = |topic: &str| [string(topic.as_bytes()), count(0), vec![0, 74]].concat();
+    let body = [vec![0, 0], count(2), fenced("orders"), fenced("trips")].concat();
+    let [errors, ..] = summary_of(STOP_REPLICA, 0, Side::Response, &body, 0);
+    assert_eq!(errors, "orders[0], trips[0]: FENCED_LEADER_EPOCH");
+}
+
+#[test]
 fn many_errors_are_counted() {
     let partitions: Vec<_> = (0..1000).map(|index| (index * 2, 6, -1)).collect();
     let names: Vec<String> = (0..100).map(|index| format!("topic-{index}")).collect();
