@@ -143,7 +143,8 @@ pub(crate) enum Command {
     /// Print messages or packets as annotated trees
     ///
     /// The offsets in a message count from its size field. For offsets in the TCP stream or in the file, open the
-    /// message in the terminal UI, and press `o`.
+    /// message in the terminal UI, and press `o`. To see a field's place in its packet, select the field there, and
+    /// press `z`.
     Show(ShowArgs),
     /// Print one line per packet, with TCP details and retransmissions
     Packets(PacketsArgs),

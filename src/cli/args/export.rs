@@ -87,7 +87,7 @@ impl ExportArgs {
 pub(crate) const SHAPES_HEADING: &str = "Shapes, each with one line of JSON per item";
 pub(crate) const SHAPES: &str = r#"  kafkascope export shop.pcapng                  messages: .index .api .body
   kafkascope export shop.pcapng --exchanges      exchanges: .request .response
-  kafkascope export shop.pcapng --table records  records: .topic .offset .value
+  kafkascope export shop.pcapng --table records  records: .value .value_bytes
   kafkascope export shop.pcapng --table fields   fields: .path .offset .hex
   kafkascope export shop.pcapng --format tree    tree: nodes with byte ranges
   kafkascope export shop.pcapng --table fields | jq 'select(.path=="body.acks")'"#;

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_base::text::is_unsafe;
-use kafkascope_config::action::{self, Action};
+use kafkascope_config::action::{self, Action, ViewKind};
 use kafkascope_config::screen::Background;
 
 use super::completion::Completion;
@@ -106,6 +106,9 @@ impl<'t> Command<'t> {
                 _ => Err("the themes are dark and light".to_owned()),
             },
             Command::Run(action) if TAKING_TEXT.contains(&action) => Ok(Self::Answer(action, rest)),
+            Command::Run(Action::Packet | Action::Show(ViewKind::Packets)) if rest.parse::<u64>().is_ok() => {
+                Err(format!("to go to that packet, enter :packets and then :{rest}"))
+            }
             _ => Err(format!("{} takes nothing after its name", name.word)),
         }
     }
@@ -164,8 +167,6 @@ fn file_names(folder: &str, beginning: &str) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use kafkascope_config::action::ViewKind;
-
     use super::*;
 
     #[test]
@@ -195,6 +196,7 @@ mod tests {
         assert_eq!(Command::parse("fa", true), Ok(Command::Place));
         assert_eq!(Command::parse("st", false).unwrap_err(), "st could be stop, start");
         assert_eq!(Command::parse("zoom 2", false).unwrap_err(), "zoom takes nothing after its name");
+        assert!(Command::parse("packet 46", false).unwrap_err().ends_with("enter :packets and then :46"));
         assert!(Command::parse("topcis", false).unwrap_err().contains("topics"));
     }
 
