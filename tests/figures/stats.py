@@ -123,5 +123,5 @@ def sentence(text: str) -> Line:
         line.claim("stats_apis", {}, r"(?P<name>[A-Z]\w+) <waited>")
     # These counts are those of the closing summary, and these numbers are in dates and names.
     line.skip(r"^Incomplete.*|.*cut off by a closed connection.*|^\d{4}-.* UTC")
-    line.skip(r"^Refused by Kafka 4.*|(?<=^Most bytes: client ).*(?= \(\d+ %\), API)")
+    line.skip(r"^Clients too old for Kafka 4.*|(?<=^Most bytes: client ).*(?= \(\d+ %\), API)")
     return line

@@ -103,7 +103,7 @@ fn refused_clients(source: &Source<'_, '_>) -> Option<String> {
         names.push(format!("{more} more"));
     }
     let list = names.join(", ");
-    (!list.is_empty()).then(|| format!("Refused by Kafka 4: {list}"))
+    (!list.is_empty()).then(|| format!("Clients too old for Kafka 4: {list}"))
 }
 
 /// `2026-11-29 10:00:00 to 10:05:02 UTC (5 min 2 s)`.
