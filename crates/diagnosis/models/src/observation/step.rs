@@ -250,8 +250,8 @@ impl<'p> Visitor<'p> for Reader<'p> {
         let step = &mut *self.step;
         match value {
             Value::Bytes(Some(bytes)) => self.add_data(member, (hash(bytes), bytes.len() as u32), span),
-            Value::Int(number) if path(member) == "NodeId" => step.node_id = (number != -1).then_some(span),
             Value::Int(number) => match (path(member), step.offers.last_mut(), number as i16) {
+                ("NodeId", ..) => step.node_id = (number != -1).then_some(span),
                 ("ApiKeys.ApiKey", _, key) => {
                     let element = step.offers.len() as u16;
                     step.offers.push(Offer { api: ApiKey(key), min: 0, max: 0, element, span });

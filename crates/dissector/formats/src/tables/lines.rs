@@ -70,22 +70,32 @@ impl LineWriter {
             }
             target.extend(is_json.then_some(b'}'));
         }
+        if *is_json {
+            return self.fill_gaps::<true>(out, row, changed);
+        }
         for column in changed_in_common {
             changed.count(*column, 1);
         }
+        self.fill_gaps::<false>(out, row, changed);
+    }
+
+    /// Appends the common part of a row with the values that vary. It is compiled for each format, because it runs for
+    /// every cell.
+    #[inline]
+    fn fill_gaps<const IS_JSON: bool>(&self, out: &mut Vec<u8>, row: &Row<'_, '_>, changed: &mut ChangedCells) {
         let mut copied = 0;
-        for gap in gaps.iter() {
-            out.extend_from_slice(common.get(copied..gap.position).unwrap_or_default());
+        for gap in &self.gaps {
+            out.extend_from_slice(self.common.get(copied..gap.position).unwrap_or_default());
             let is_changed = match gap.getter {
-                Some(get) => write_cell(out, *is_json, &get(row)),
-                None => write_column(out, *is_json, row, gap.column),
+                Some(get) => write_cell(out, IS_JSON, &get(row)),
+                None => write_column(out, IS_JSON, row, gap.column),
             };
             if is_changed {
                 changed.count(gap.column, 1);
             }
             copied = gap.position;
         }
-        out.extend_from_slice(common.get(copied..).unwrap_or_default());
+        out.extend_from_slice(self.common.get(copied..).unwrap_or_default());
     }
 }
 
