@@ -145,6 +145,20 @@ mod tests {
     }
 
     #[test]
+    fn the_filter_leaves_out_a_negative_partition() {
+        let mut scenario = Scenario::new();
+        let request = [("replicaId", int(-1)), ("topics[0].topic", text("orders"))];
+        let response = [
+            ("responses[0].topic", text("orders")),
+            ("responses[0].partitions[0].partitionIndex", int(-7)),
+            ("responses[0].partitions[0].errorCode", int(OFFSET_OUT_OF_RANGE)),
+        ];
+        scenario.exchange(Link("billing-1", 1, 1), ApiKey::FETCH, 11, &request, &response);
+        let finding = scenario.findings().into_iter().find(|finding| finding.info.name == "offset-out-of-range");
+        assert_eq!(finding.unwrap().filter, "client_id=billing-1 topic=orders api=Fetch error=OFFSET_OUT_OF_RANGE");
+    }
+
+    #[test]
     fn ignores_replicas() {
         assert!(fetch(&[40, 100], 3).is_empty());
     }

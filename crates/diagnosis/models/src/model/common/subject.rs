@@ -87,7 +87,10 @@ impl Subject {
                 names.condition(&mut filter, field, name);
             }
         }
-        let _ = self.partition.map(|partition| write!(filter, "partition={partition} "));
+        // Filters take a negative number for no partition.
+        if let Some(partition @ 0..) = self.partition {
+            let _ = write!(filter, "partition={partition} ");
+        }
         filter.pop();
         filter
     }
