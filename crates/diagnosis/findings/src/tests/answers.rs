@@ -149,7 +149,7 @@ fn requires_values_for_success() {
     assert_eq!(pair("InitProducerId", 4, &[], &[("producerId", int(-1)), ("errorCode", int(15))]), NONE);
     assert_eq!(
         pair("InitProducerId", 4, &[], &[("errorCode", int(-195))]),
-        ["answered InitProducerId with an error code that doesn't exist. The v4 response has the error code -195, \
+        ["sent an invalid ErrorCode in InitProducerId. The v4 response has the error code -195, \
           but the protocol has none below -1."]
     );
     assert_eq!(

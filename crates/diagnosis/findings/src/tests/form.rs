@@ -2,9 +2,13 @@
 
 const MAX_HEADLINE: usize = 80;
 
-/// Without what stands in quotation marks.
+/// Without what stands in quotation marks, and without the topics in names of partitions such as `orders[3]`.
 fn without_names(text: &str) -> String {
-    text.replace("\\\"", "").split('"').step_by(2).collect()
+    fn without_topic(word: &str) -> &str {
+        word.find('[').and_then(|start| word.get(start..)).unwrap_or(word)
+    }
+    let unquoted: String = text.replace("\\\"", "").split('"').step_by(2).collect();
+    unquoted.split(' ').map(without_topic).collect::<Vec<_>>().join(" ")
 }
 
 /// Counts the amounts. A number after a noun such as "broker" is a name.
@@ -42,6 +46,7 @@ pub(super) fn flaw_of_step(step: &str) -> Option<&'static str> {
 fn each_kind_of_flaw_is_found() {
     let name = "a".repeat(MAX_HEADLINE + 1);
     assert_eq!(flaw_of_headline(&format!("\"{name}: 1 2\" got no response to 3 requests from broker 2")), None);
+    assert_eq!(flaw_of_headline(&format!("{name}[3] has no leader")), None);
     for headline in [&*name, "It is slow: it waits", "It is slow.", "It sent 3 requests in 1.5 s"] {
         assert!(flaw_of_headline(headline).is_some(), "{headline}");
     }

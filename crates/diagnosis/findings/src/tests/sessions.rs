@@ -251,7 +251,7 @@ fn brokers_list_their_versions() {
     let play = |version, code, offers: &[_]| violations(|it| answer(it, LINK, version, code, offers));
     assert_eq!(
         play(0, 0, &[(3, 4, 2)]),
-        "broker 10.0.0.1:9092 advertises an invalid range of versions for Metadata. Its ApiVersions v0 response has \
+        "broker 10.0.0.1:9092 offers invalid versions of Metadata. Its ApiVersions v0 response has \
          minVersion 4 and maxVersion 2 for Metadata. A range must start at 0 or more, and not end before its start."
     );
     assert_eq!(
