@@ -85,3 +85,12 @@ fn a_failed_topic_without_a_name_is_named_by_its_id() {
     let list = printed(&["list"], ("DeleteTopics", 6), &request, &response);
     assert!(list.contains(&format!("{id}: UNKNOWN_TOPIC_ID")), "{list}");
 }
+
+#[test]
+fn a_message_that_is_read_again_is_counted_once() {
+    // Message 337 is a malformed Metadata request. It is read again, up to its misread values.
+    let arguments = ["stats", "-q", "--tour", "-m", "337", "--by", "topic", "--interval", "1s", "--format", "json"];
+    let rows: Vec<Value> = serde_json::from_slice(&piped(&arguments, Vec::new())).unwrap();
+    let counts: Vec<_> = rows.iter().map(|row| json!([row["time"], row["messages"]])).collect();
+    assert_eq!(counts, [json!(["2026-11-29T10:00:20Z", 1])]);
+}

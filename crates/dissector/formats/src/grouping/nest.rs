@@ -63,13 +63,14 @@ impl Nest {
         Self { cells: Some(Box::new(cells)), ..Self::default() }
     }
 
-    /// Starts a message.
+    /// Starts a message, or starts it over.
     pub(super) fn start(&mut self) {
         self.cells.iter_mut().for_each(|cells| cells.clear());
         self.values.clear();
         self.values.extend_from_slice(NULL);
         self.common = Default::default();
         self.open.clear();
+        self.entries.clear();
         self.enter();
     }
 
