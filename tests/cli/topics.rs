@@ -226,6 +226,17 @@ fn a_topic_that_is_created_again_is_another_topic() {
     assert!(stdout(&["check", RECREATED]).contains(" 2 topics"));
 }
 
+/// Messages 18 and 218 give `txn` different ids, and the capture has no DeleteTopics for it.
+#[test]
+fn a_topic_with_a_new_id_has_replaced_the_old_one() {
+    let found: Value =
+        serde_json::from_str(&stdout(&["describe", "--tour", "--topic", "txn", "--format", "json"])).unwrap();
+    let partitions = found["replicas"].as_array().unwrap();
+    assert_eq!(partitions.iter().filter(|partition| partition["topic"] == "txn").count(), 1);
+    let text = crate::words(&stdout(&["describe", "--tour", "--topic", "txn"]));
+    assert!(text.contains("Largest 0 1 ≥ 46 none text, empty, tombstones 106 B Client"), "{text}");
+}
+
 #[test]
 fn replication_and_routine_come_after_applications() {
     let stats: Value = serde_json::from_str(&stdout(&["stats", "--format", "json", PRODUCTION])).unwrap();

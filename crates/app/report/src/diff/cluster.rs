@@ -57,11 +57,10 @@ fn add_topics(models: &Models, cluster: &Cluster, parts: &mut Parts) {
     let mut topics = BTreeMap::<_, BTreeMap<_, _>>::new();
     for ((topic, number), leadership) in replicated(models) {
         if names.cluster(topic) == cluster.key {
-            topics.entry((names.generation(topic), topic)).or_default().insert(number, leadership);
+            topics.entry(topic).or_default().insert(number, leadership);
         }
     }
-    // A topic that was created again replaces the earlier one with its name.
-    for ((_, name), partitions) in topics {
+    for (name, partitions) in topics {
         if let Some(facts) = topic(&partitions) {
             parts.insert(("topic", names.text(name) + &names.in_cluster(cluster.key)), facts);
         }

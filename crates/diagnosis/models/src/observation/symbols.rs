@@ -10,6 +10,7 @@ use foldhash::HashMap;
 use kafkascope_base::bounded::Names;
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::text::display_text;
+use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{ClusterKey, Topic, TopicId, TopicNames, uuid_of, uuid_text};
 use kafkascope_query::filter::{literal, pattern_of};
 use kafkascope_traffic::conversation::Message;
@@ -233,6 +234,13 @@ impl Symbols {
                 .map_or_else(|| self.tag(self.inferred_name(topic)).generation, |late| late.generation),
         )
         .filter(|tag| *tag != UNNAMED)
+    }
+
+    /// Whether the name of a topic has passed to another topic id. The deletion between them needn't be in the capture.
+    pub fn is_replaced(&self, topic: Symbol) -> bool {
+        let Some(generation) = self.generation(topic) else { return false };
+        let end = Time::from_nanoseconds(i64::MAX);
+        generation != self.topics.generation_in(self.cluster(topic), self.bytes(topic), end)
     }
 
     /// The id of a topic, if the capture has shown it.

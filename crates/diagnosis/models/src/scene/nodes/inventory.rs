@@ -110,8 +110,9 @@ fn count_led_partitions<'m>(
         }
     }
     for (place @ (topic, _), partition) in models.partitions.partitions.rows() {
-        let is_of_current_topic =
-            models.names.bytes(*topic) != METADATA_LOG && models.nodes.deletion_time(*topic).is_none();
+        let is_of_current_topic = models.names.bytes(*topic) != METADATA_LOG
+            && models.nodes.deletion_time(*topic).is_none()
+            && !models.names.is_replaced(*topic);
         if let Some(leader) = partition.leader
             && is_of_current_topic
             && !listed.contains(place)
@@ -120,21 +121,13 @@ fn count_led_partitions<'m>(
             led.entry(Identity::of(models, leader)).or_default().push(*place);
         }
     }
-    // A topic that was created again has a symbol for each generation.
-    let names = &models.names;
-    let mut last_generations = HashMap::default();
-    for (topic, _) in led.values().flatten() {
-        let last = last_generations.entry(names.bytes(*topic)).or_default();
-        *last = names.generation(*topic).max(*last);
-    }
-    for (identity, mut places) in led {
-        places.retain(|(topic, _)| last_generations.get(names.bytes(*topic)) == Some(&names.generation(*topic)));
+    for (identity, places) in led {
         let node = match identity {
             Identity::Id(_, id) => by_id.get_mut(&id),
             Identity::Address(address) => without_id.get_mut(&address),
         };
         if let Some(node) = node {
-            node.leads = Distinct::of_partitions(names, places).at_least();
+            node.leads = Distinct::of_partitions(&models.names, places).at_least();
         }
     }
 }

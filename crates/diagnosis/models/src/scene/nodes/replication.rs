@@ -24,7 +24,9 @@ const MAX_LAG_AGE: Duration = Duration::from_seconds(15);
 pub fn replicated(models: &Models) -> impl Iterator<Item = (Place, &Leadership)> {
     models.nodes.leaderships().filter(|&((topic, _), leadership)| {
         let was_created_after = |deletion| leadership.since().time > deletion && !leadership.is_offline();
-        models.nodes.deletion_time(topic).is_none_or(was_created_after) && models.names.bytes(topic) != METADATA_LOG
+        let exists =
+            models.nodes.deletion_time(topic).is_none_or(was_created_after) && !models.names.is_replaced(topic);
+        exists && models.names.bytes(topic) != METADATA_LOG
     })
 }
 
