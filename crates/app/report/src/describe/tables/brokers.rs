@@ -10,7 +10,7 @@ use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::table::Align;
 use kafkascope_base::time::Time;
 use kafkascope_document::{Columns, Link, Phrase, Row, Scope, Style, Table};
-use kafkascope_models::model::Subject;
+use kafkascope_models::model::{Server, Subject};
 use kafkascope_models::scene::Node;
 use kafkascope_query::filter::Pattern;
 use serde_json::Value;
@@ -148,6 +148,17 @@ impl BrokerRow<'_> {
         advertised.cloned().or(host.map(|host| host.to_string())).unwrap_or_else(|| "unknown".to_owned())
     }
 
+    /// Where clients reach the node, if that is known not to be the address in its row. Host names aren't resolved.
+    fn other_address_in_use(&self) -> Option<SocketAddr> {
+        let in_use = self.client_address?;
+        let shown = self.address();
+        let is_other = match shown.parse::<SocketAddr>() {
+            Ok(shown) => !self.node.servers.contains(&shown),
+            Err(_) => shown.starts_with("localhost:") && !in_use.ip().to_canonical().is_loopback(),
+        };
+        is_other.then_some(in_use)
+    }
+
     /// At one broker, the capture has only its own requests to the others, which says nothing about their load.
     fn shows_load(&self) -> bool {
         self.node.answering.is_some() && (self.client_address.is_some() || self.is_marked)
@@ -180,11 +191,17 @@ impl BrokerRow<'_> {
             // Responses without their requests don't show who answers.
             return if facts.summary.is_one_way() { String::new() } else { "no response captured".to_owned() };
         };
+        let mut servers = self.node.servers.iter().filter_map(|address| facts.models.nodes.server(*address));
+        if servers.all(Server::has_only_denied_its_id) {
+            return "the address only returns REBOOTSTRAP_REQUIRED".to_owned();
+        }
         let (_, end) = facts.flows.period;
         if end - last_response >= QUIET {
             format!("last response at {}", facts.clock.at(last_response))
         } else if self.is_bypassed && self.node.is_broker {
             "answering other brokers".to_owned()
+        } else if let Some(server) = self.other_address_in_use() {
+            format!("answering at {server}")
         } else {
             "answering".to_owned()
         }

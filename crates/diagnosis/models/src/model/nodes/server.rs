@@ -4,6 +4,7 @@ use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::codes::REBOOTSTRAP_REQUIRED;
 
 use super::api_keys::{BEGIN_QUORUM_EPOCH, BROKER_REGISTRATION, CONTROLLER_REGISTRATION, END_QUORUM_EPOCH, VOTE};
 use super::delays::Delays;
@@ -32,6 +33,8 @@ pub struct Server {
     first_response: Option<Time>,
     last_response: Time,
     responses: u64,
+    /// The ApiVersions responses which say that the client has reached another node than it meant to (KIP-1242).
+    wrong_node_responses: u64,
     /// The writes with `acks=0`.
     unanswered_writes: u64,
     delays: Delays,
@@ -78,6 +81,11 @@ impl Server {
 
     pub fn responses(&self) -> u64 {
         self.responses
+    }
+
+    /// Whether all of its responses say that it isn't the node that the client expected.
+    pub fn has_only_denied_its_id(&self) -> bool {
+        self.responses > 0 && self.wrong_node_responses == self.responses
     }
 
     pub fn delays(&self) -> &Delays {
@@ -146,8 +154,14 @@ impl Server {
                 None => self.answered_versions.push((api, request.version)),
             }
         }
+        if api != ApiKey::API_VERSIONS {
+            return;
+        }
+        if response.rows_with(Field::Error).any(|(_, error)| error.int() == REBOOTSTRAP_REQUIRED) {
+            self.wrong_node_responses += 1;
+        }
         // A broker that doesn't know the version of the request only returns an error.
-        if api == ApiKey::API_VERSIONS && !response.has(Field::Error) && !response.is_incomplete {
+        if !response.has(Field::Error) && !response.is_incomplete {
             self.learn_offer(response);
         }
     }
