@@ -540,7 +540,7 @@ fields! {
     }
     AssumedVersion {
         name: "assumedVersion",
-        about: "the known version used to decode an unknown one",
+        about: "the known version in which an unknown one is decoded",
         ty: FieldType::Number,
         extent: Extent::Message,
         getter: Getter::Envelope(Number(|message| message.assumed_version.map(i64::from))),
