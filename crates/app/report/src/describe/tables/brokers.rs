@@ -148,9 +148,10 @@ impl BrokerRow<'_> {
         advertised.cloned().or(host.map(|host| host.to_string())).unwrap_or_else(|| "unknown".to_owned())
     }
 
-    /// Where clients reach the node, if that is known not to be the address in its row. Host names aren't resolved.
-    fn other_address_in_use(&self) -> Option<SocketAddr> {
+    /// Where the node answers clients, if that is known not to be the address in its row. Host names aren't resolved.
+    fn other_address_in_use(&self, facts: &Facts<'_>) -> Option<SocketAddr> {
         let in_use = self.client_address?;
+        facts.models.nodes.server(in_use)?.answering_period()?;
         let shown = self.address();
         let is_other = match shown.parse::<SocketAddr>() {
             Ok(shown) => !self.node.servers.contains(&shown),
@@ -200,7 +201,7 @@ impl BrokerRow<'_> {
             format!("last response at {}", facts.clock.at(last_response))
         } else if self.is_bypassed && self.node.is_broker {
             "answering other brokers".to_owned()
-        } else if let Some(server) = self.other_address_in_use() {
+        } else if let Some(server) = self.other_address_in_use(facts) {
             format!("answering at {server}")
         } else {
             "answering".to_owned()
