@@ -201,3 +201,17 @@ fn uses_further_schemas() {
     let arguments = ["encode", "--format=raw", "--schemas", folder.path().to_str().unwrap()];
     assert_eq!(piped(&arguments, request("Ping", 0, &json!({})).to_string()), hex("0000000b03e8000000000000000005"));
 }
+
+#[test]
+fn an_encoded_capture_leaks_no_connections() {
+    let message = |connection: u32, side| {
+        let time = format!("2026-11-29T10:{:02}:{:02}Z", connection / 60, connection % 60);
+        json!({ "api": "ApiVersions", "apiVersion": 0, "type": side, "connection": connection, "time": time })
+            .to_string()
+    };
+    let messages: Vec<String> =
+        (1..=200).flat_map(|connection| ["request", "response"].map(|side| message(connection, side))).collect();
+    let capture = crate::piped(&["encode", "--format=pcapng"], messages.join("\n"));
+    assert_eq!(crate::json_lines(crate::piped(&["export", "-"], capture.clone())).len(), 400);
+    assert_eq!(crate::piped(&["check", "--only=connection-leak", "--format=json", "-"], capture).trim_ascii(), b"[]");
+}

@@ -7,6 +7,7 @@
 use std::net::IpAddr;
 
 use kafkascope_protocol::protocol::Side;
+use kafkascope_traffic::capture::Generator;
 
 use crate::prelude::*;
 
@@ -47,7 +48,10 @@ struct Host {
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let mut hosts = Ordered::<IpAddr, Host>::default();
     for connection in cx.connectivity.connections() {
-        if let Some(lifetime) = cx.coverage.lifetime(connection) {
+        // The JSON that `encode` reads has no way to close a connection.
+        if connection.generator() != Some(Generator::Json)
+            && let Some(lifetime) = cx.coverage.lifetime(connection)
+        {
             hosts.entry(connection.client.ip()).or_default().add(connection, lifetime);
         }
     }
