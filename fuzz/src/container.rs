@@ -19,7 +19,7 @@ pub fn run(data: &[u8]) {
     let mut without_rows = ContainerFaults { decoding, found: Vec::new() };
     dissect_records(&batch, &mut without_rows);
     assert!(tree.faults().iter().filter(|fault| is_in_container(fault)).eq(&without_rows.found));
-    for flaw in validate(&batch, Carrier::Fetch(i16::MAX), usize::MAX).flaws {
+    for flaw in validate(&batch, Carrier::Fetch(i16::MAX)).flaws {
         assert!(flaw.bytes.end <= batch.len(), "{flaw:?}");
         super::check_text(&flaw.text);
     }

@@ -75,7 +75,7 @@ fn check_batches(bytes: &[u8], version: i16) {
     sealed.get_mut(16).into_iter().for_each(|magic| *magic %= 3);
     BatchInfo::repair_checksum(&mut sealed);
     for carrier in [Carrier::Produce { version, is_transactional: false }, Carrier::Fetch(version)] {
-        for flaw in [bytes, &sealed].into_iter().flat_map(|records| validate(records, carrier, usize::MAX).flaws) {
+        for flaw in [bytes, &sealed].into_iter().flat_map(|records| validate(records, carrier).flaws) {
             assert!(bytes.get(flaw.bytes.clone()).is_some(), "{flaw:?}");
         }
     }

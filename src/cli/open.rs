@@ -112,7 +112,8 @@ pub(super) fn show_and_report(
 ) -> anyhow::Result<End> {
     let options = options(subject, context)?;
     let subject = options.subject.clone();
-    let index = Arc::new(MessageIndex::new(context.input.catalog).with_jobs(Some(context.input.jobs)));
+    let index = MessageIndex::new(context.input.catalog).with_jobs(Some(context.input.jobs));
+    let index = Arc::new(index.with_record_check(options.decoding.max_inflate));
     // What ends the input, or why it couldn't be opened.
     let opened = OnceLock::new();
     thread::scope(|scope| {

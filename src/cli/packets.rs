@@ -191,7 +191,7 @@ fn run(
     let _complete = signals::defer();
     let is_json = context.output.style.has_json_summary;
     let omissions = omissions.map(|omissions| omissions.read()).unwrap_or_default();
-    let totals = Summary { omissions, ..status.summary() };
+    let totals = Summary { omissions, faulty: status.faulty, ..status.summary() };
     let text = if is_json { None } else { summary::text(&totals, has_keys) };
     let no_match = (written == 0 && filter.is_some()).then_some("no connection matches the filter");
     for text in text.as_deref().into_iter().chain(note).chain(no_match).chain(omissions.note_on_period().as_deref()) {

@@ -30,6 +30,7 @@ mod connections;
 mod cookbook;
 mod csv_changes;
 mod cuts;
+mod damaged_batches;
 mod debug;
 mod decode;
 mod describe;

@@ -136,7 +136,7 @@ fn zeros_after_real_messages_are_harmless() {
 #[test]
 fn all_outputs_have_the_same_verdict() {
     let catalog = Catalog::builtin();
-    // Lists don't look into records.
+    // Lists verify batches, but don't look into records.
     let options = DecodeOptions { internal_only: true, ..DecodeOptions::new(&catalog) };
     let mut dice = fastrand::Rng::with_seed(91_733);
     let mut capture = Capture::new(&[]);

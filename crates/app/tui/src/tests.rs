@@ -89,7 +89,7 @@ fn production() -> PathBuf {
 }
 
 fn read<'p>(catalog: &'p Catalog, capture: &Path) -> MessageIndex<'p> {
-    let index = MessageIndex::new(catalog);
+    let index = MessageIndex::new(catalog).with_record_check(None);
     let captures = Captures::open([capture], Reread::Yes).unwrap();
     Indexer::new(&index, captures, conversation::Options::default()).run(&AtomicBool::new(false));
     index
@@ -258,7 +258,7 @@ impl LiveTraffic {
 
     /// Reads the first bytes that were sent as a file, without the UI.
     fn index_of_first(&self, bytes: usize) -> MessageIndex<'static> {
-        let (index, mut captures) = (MessageIndex::new(catalog()), Captures::new());
+        let (index, mut captures) = (MessageIndex::new(catalog()).with_record_check(None), Captures::new());
         let mut sent = self.feed.bytes();
         sent.truncate(bytes);
         captures.add_stream("sent", Cursor::new(sent), Reread::Yes).unwrap();

@@ -74,6 +74,7 @@ pub use payload::{PayloadVersion, newest_matching_plan, payload_plan, payload_ve
 pub use primitive::{primitive, value_of};
 pub use protobuf::WireType;
 pub(crate) use protobuf::{MessageTypes, raw_fields};
+pub(crate) use records::unopened::are_intact;
 pub use records::{BatchInfo, PlainRecord};
 pub use reporting::{format_path, path_in_text};
 pub use schema_value::{Reading, SchemaValue, ValueProblem, ValueRemark};
@@ -94,7 +95,7 @@ pub use topics::{
     TopicList, TopicNames, topic_name, uuid_of, uuid_text, write_uuid,
 };
 pub use tree::{Children, Node, NodeKind, Tree, TreeMemory};
-pub use validate::{Carrier, Flaw, Gravity, RecordDigest, Validation, validate};
+pub use validate::{Carrier, Flaw, Gravity, ReadRecord, Validation, Validator, validate};
 pub use verdict::Verdict;
 pub use walk::{DecodeOutcome, MessageLayout};
 
@@ -265,12 +266,29 @@ pub struct DecodeOptions<'p> {
     pub show_secrets: bool,
     /// Decode records only in Kafka's internal topics, whose keys and values have schemas.
     pub internal_only: bool,
+    /// Report damage to the batches that `internal_only` leaves undecoded, such as a wrong CRC. Only a reader that has no use for
+    /// faults, or verifies batches itself, turns this off.
+    pub verifies_batches: bool,
 }
 
 impl<'p> DecodeOptions<'p> {
     /// Creates options with default limits that withhold secrets.
     pub fn new(catalog: &'p Catalog) -> Self {
-        Self { catalog, max_inflate: None, topics: None, decoders: None, show_secrets: false, internal_only: false }
+        Self {
+            catalog,
+            max_inflate: None,
+            topics: None,
+            decoders: None,
+            show_secrets: false,
+            internal_only: false,
+            verifies_batches: true,
+        }
+    }
+
+    /// Neither decodes nor verifies batches, except in Kafka's internal topics.
+    #[must_use]
+    pub fn ignoring_batches(self) -> Self {
+        Self { internal_only: true, verifies_batches: false, ..self }
     }
 
     /// Adds topic names.
@@ -288,14 +306,18 @@ impl<'p> DecodeOptions<'p> {
         Self { decoders: self.decoders.map(Decoders::impatient), ..self }
     }
 
-    /// Maximum decompressed size of a message's records. By default 100 times the compressed size, which real data
-    /// rarely exceeds, but at least 16 MiB and at most 64 MiB.
+    /// Maximum decompressed size of a message's records.
     pub fn inflate_limit(self, compressed: u32) -> u32 {
-        const MIN: u32 = 16 << 20;
-        const RATIO: u32 = 100;
-        const MAX: u32 = 64 << 20;
-        self.max_inflate.unwrap_or_else(|| compressed.saturating_mul(RATIO).clamp(MIN, MAX))
+        self.max_inflate.unwrap_or_else(|| default_inflate_limit(compressed))
     }
+}
+
+/// 100 times the compressed size, which real data rarely exceeds, but at least 16 MiB and at most 64 MiB.
+fn default_inflate_limit(compressed: u32) -> u32 {
+    const MIN: u32 = 16 << 20;
+    const RATIO: u32 = 100;
+    const MAX: u32 = 64 << 20;
+    compressed.saturating_mul(RATIO).clamp(MIN, MAX)
 }
 
 /// A part of the message that isn't the value of a field.

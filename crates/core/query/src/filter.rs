@@ -328,7 +328,7 @@ impl Filter {
     }
 
     /// If it asks for faults: how to decode records, so that the lines of the selected messages have all of theirs.
-    pub fn record_check<'p>(&self, decoding: DecodeOptions<'p>) -> Option<DecodeOptions<'p>> {
+    pub(crate) fn record_check<'p>(&self, decoding: DecodeOptions<'p>) -> Option<DecodeOptions<'p>> {
         // Keys and values don't make a message malformed, so no registry needs to be asked.
         self.has(|condition| condition.field == Field::Fault).then_some(DecodeOptions { decoders: None, ..decoding })
     }

@@ -119,9 +119,7 @@ impl<'p> Report<'p> for Analysis<'p> {
 
     fn renderer(&self) -> AnalysisRenderer<'p> {
         let mut observer = self.follower.observer(self.decoding.catalog, self.decoding.show_secrets);
-        if self.needs.findings {
-            observer.verify_values(self.decoding);
-        }
+        observer.verify(self.decoding);
         AnalysisRenderer {
             observer,
             decoding: self.decoding,

@@ -1,7 +1,7 @@
 //! What models and findings need to know about a message: its envelope and selected fields, with their positions.
 //!
-//! Worker threads read [`Observation`]s from messages. Nothing else is decoded, unless
-//! keys and values are to be verified.
+//! Worker threads read [`Observation`]s from messages. For findings, they also read every record, but keys and values are only
+//! decoded if they are to be verified.
 
 mod acquired;
 mod compacted;
@@ -47,7 +47,8 @@ pub(crate) use self::statements::{PartitionChange, Registration, Statement};
 pub(crate) use self::step::{Data, Framing, Offer, Scram, Step, Text};
 pub use self::symbols::{Client, Instance, Symbol, Symbols};
 pub(crate) use self::symbols::{Tag, shown};
-use self::validated::Validated;
+pub(crate) use self::validated::RecordDigest;
+use self::validated::{Examined, Validated};
 use self::values::BatchValues;
 
 /// A message, reduced to what models and findings need.
@@ -127,7 +128,7 @@ pub struct Observation<'p> {
     /// With [`Needs::findings`], the rows and offsets of the records in compacted batches that a consumer gets first.
     survivors: Vec<(u32, i64)>,
     /// With [`Needs::findings`].
-    validated: Vec<Validated>,
+    validated: Validated,
     /// In wire order; only if keys and values are verified.
     values: Vec<BatchValues>,
     /// With [`Needs::findings`], the bytes of a Produce request until the model of partitions takes them.
@@ -161,6 +162,8 @@ pub struct Carried {
     pub identity: Option<BatchIdentity>,
     /// The checksum of the batch that has this identity.
     pub checksum: Option<u32>,
+    /// With [`Needs::findings`].
+    pub(crate) examined: Examined,
 }
 
 /// The value of [`Field::Key`] for a key. It is 0 for an empty one.
@@ -455,7 +458,7 @@ impl<'p> Observation<'p> {
             + size_of_val(&*self.carried)
             + size_of_val(&*self.batches)
             + size_of_val(&*self.survivors)
-            + self.validated.iter().map(Validated::size).sum::<usize>()
+            + self.validated.size()
             + self.frame.len()
             + self.repaired.iter().map(Self::size).sum::<usize>()
             + self.step.as_ref().map_or(0, |step| step.size())

@@ -1,7 +1,7 @@
 //! The part of indexing that runs on any thread: checking messages for errors and compressing pages.
 
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Interest, Marks, Member, MessageLayout, SecretAccess, Span, Value, Verdict, Visitor, dissect,
+    Interest, Marks, Member, MessageLayout, SecretAccess, Span, TopicNames, Value, Verdict, Visitor, dissect,
 };
 use kafkascope_protocol::protocol::{Plan, Side};
 use kafkascope_traffic::conversation::Message;
@@ -21,6 +21,8 @@ pub(super) struct UncheckedPage {
     unchecked: Vec<u32>,
     /// Their frames.
     frames: Vec<u8>,
+    /// The names that were known at the last of them. The records of Kafka's own topics have schemas.
+    topics: TopicNames,
     /// Those of checked messages that weren't counted yet.
     problems: Problems,
 }
@@ -31,8 +33,11 @@ impl UncheckedPage {
         if self.frames.len() + message.frame.len() <= MAX_COPIED {
             self.unchecked.push((self.page.end() - self.page.first()) as u32);
             self.frames.extend_from_slice(message.frame);
+            if self.topics.version() != message.topics.version() {
+                self.topics = message.topics.clone();
+            }
         } else {
-            self.problems += checker.check_message(&mut record, message.frame);
+            self.problems += checker.check_message(&mut record, message.frame, message.topics);
         }
         self.page.push(record, message.chunks);
     }
@@ -43,6 +48,7 @@ impl UncheckedPage {
         other.page.extend_from(&self.page);
         other.unchecked.append(&mut self.unchecked);
         other.frames.append(&mut self.frames);
+        other.topics = self.topics.clone();
         other.problems = std::mem::take(&mut self.problems);
     }
 
@@ -82,20 +88,20 @@ impl<'i, 'p> Checker<'i, 'p> {
 
     /// Checks the messages that weren't checked yet. Returns the problems since the last call.
     pub(super) fn check(&mut self, page: &mut UncheckedPage) -> Problems {
-        let UncheckedPage { page, unchecked, frames, problems } = page;
+        let UncheckedPage { page, unchecked, frames, topics, problems } = page;
         let mut rest = frames.as_slice();
         for place in unchecked.drain(..) {
             let Some(record) = page.record_mut(place as usize) else { continue };
             let (frame, after) = rest.split_at_checked(record.frame_length as usize).unwrap_or((rest, &[]));
             rest = after;
-            *problems += self.check_message(record, frame);
+            *problems += self.check_message(record, frame, topics);
         }
         frames.clear();
         std::mem::take(problems)
     }
 
     /// Notes whether a message has faults and errors.
-    fn check_message(&mut self, record: &mut Record, frame: &[u8]) -> Problems {
+    fn check_message(&mut self, record: &mut Record, frame: &[u8], topics: &TopicNames) -> Problems {
         let number = record.message_type as usize;
         if number >= self.types.len() {
             let state = self.index.state();
@@ -107,15 +113,14 @@ impl<'i, 'p> Checker<'i, 'p> {
         let mut visitor = CheckingVisitor {
             interest: if may_have_errors { Interest::Errors } else { Interest::None },
             has_errors: false,
+            has_batches: false,
         };
         let entry = &mut record.entry;
         let is_exact = dissect(&layout, frame, &mut visitor).is_exact();
-        let verdict = if is_exact && !layout.body.is_some_and(Plan::has_payloads) {
+        let verdict = if is_exact && !visitor.has_batches && !layout.body.is_some_and(Plan::has_payloads) {
             Verdict::Sound
         } else {
-            // The list decodes as much.
-            let options = DecodeOptions { internal_only: true, ..DecodeOptions::new(self.index.catalog()) };
-            Verdict::of_message(options, &layout, frame)
+            Verdict::of_message(self.index.checking.with_topics(topics), &layout, frame)
         };
         entry.has_faults = matches!(verdict, Verdict::Malformed(_) | Verdict::Incomplete);
         entry.has_errors = may_have_errors && visitor.has_errors || layout.marks.has(Marks::ERROR_TOKEN);
@@ -123,10 +128,11 @@ impl<'i, 'p> Checker<'i, 'p> {
     }
 }
 
-/// Only finds out whether there are faults and error codes.
+/// Only finds out whether there are error codes, batches, and faults outside of batches.
 struct CheckingVisitor {
     interest: Interest,
     has_errors: bool,
+    has_batches: bool,
 }
 
 impl<'p> Visitor<'p> for CheckingVisitor {
@@ -146,8 +152,10 @@ impl<'p> Visitor<'p> for CheckingVisitor {
 
     #[inline]
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
-        if let (Member::Field(field), Value::Int(code)) = (member, value) {
-            self.has_errors |= field.is_failure(code);
+        match (member, value) {
+            (Member::Field(field), Value::Int(code)) => self.has_errors |= field.is_failure(code),
+            (_, Value::Records(Some([_, ..]))) => self.has_batches = true,
+            _ => {}
         }
     }
 }

@@ -8,7 +8,7 @@ use foldhash::HashMap;
 use kafkascope_base::cpu_priority::CpuPriority;
 use kafkascope_base::time::Time;
 use kafkascope_pipeline::Summary;
-use kafkascope_protocol::dissect::{TopicId, TopicNames};
+use kafkascope_protocol::dissect::{DecodeOptions, TopicId, TopicNames};
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_query::exchange::Outcome;
 use kafkascope_traffic::capture::{
@@ -49,6 +49,8 @@ pub struct MessageIndex<'p> {
     pub(super) indexing: CpuPriority,
     notifier: Notifier,
     jobs: Option<NonZeroUsize>,
+    /// How much of a message is decoded to find its faults.
+    pub(super) checking: DecodeOptions<'p>,
 }
 
 /// Locked while a page is unpacked, never while a file is read.
@@ -210,7 +212,14 @@ impl<'p> MessageIndex<'p> {
             indexing: CpuPriority::default(),
             notifier: Notifier::default(),
             jobs: None,
+            checking: DecodeOptions { internal_only: true, ..DecodeOptions::new(catalog) },
         }
+    }
+
+    /// Also knows the faults in records, up to this limit of decompression. By default, batches are verified, but not opened.
+    #[must_use]
+    pub fn with_record_check(self, max_inflate: Option<u32>) -> Self {
+        Self { checking: DecodeOptions { max_inflate, ..DecodeOptions::new(self.catalog) }, ..self }
     }
 
     /// Sets the number of threads that build and search the index; by default one per core.

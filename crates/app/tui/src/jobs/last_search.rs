@@ -29,7 +29,7 @@ impl Search {
             (Sought::Match(job), Source::Pasted(bytes)) => pasted::search(bytes, decoding, &job, context),
             (Sought::Problem(job), source) => {
                 let marked = match source {
-                    Source::Capture(index) => find_marked(index, decoding, &job, context),
+                    Source::Capture(index) => find_marked(index, &job, context),
                     Source::Pasted(_) => None,
                 };
                 context.reply(SearchReply::Problem { message: marked.or(job.known), step: job.step });

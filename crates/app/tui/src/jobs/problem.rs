@@ -1,6 +1,6 @@
 //! Finds the next message with a mark, a fault or an error code.
 //!
-//! The index knows error codes and most faults. Other marks and faults in records would slow down the opening of every
+//! The index knows error codes and faults. Other marks would slow down the opening of every
 //! capture, so they are looked for when the user asks, up to the next problem that is known.
 
 use std::io;
@@ -9,7 +9,7 @@ use std::iter::successors;
 use kafkascope_index::scan::scan;
 use kafkascope_index::{MessageIndex, Step};
 use kafkascope_pipeline::{Part, Renderer, Report};
-use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::summary::Summarizer;
 use kafkascope_traffic::conversation::Message;
@@ -28,17 +28,15 @@ pub(crate) struct ProblemJob {
     pub(crate) messages: MessageList,
 }
 
-/// The first message before the known problem whose row has a mark, or whose records are malformed.
+/// The first message before the known problem whose row has a mark.
 pub(crate) fn find_marked<'p>(
     index: &MessageIndex<'p>,
-    decoding: DecodeOptions<'p>,
     job: &ProblemJob,
     context: &JobContext<'_, SearchReply>,
 ) -> Option<u64> {
     let listed = successors(Some(job.from), |number| job.messages.next(*number, job.step)).skip(1);
     let numbers = listed.take_while(|number| Some(*number) != job.known);
-    // Keys and values don't make a message malformed, so no registry needs to be asked.
-    let mut report = ProblemReport { index, decoding: DecodeOptions { decoders: None, ..decoding }, first: None };
+    let mut report = ProblemReport { index, first: None };
     scan(index, numbers, &context.cancelled, &mut report, |progress| {
         context.report_progress(|| SearchReply::Progress(progress.done));
     });
@@ -47,7 +45,6 @@ pub(crate) fn find_marked<'p>(
 
 struct ProblemReport<'i, 'p> {
     index: &'i MessageIndex<'p>,
-    decoding: DecodeOptions<'p>,
     first: Option<u64>,
 }
 
@@ -55,8 +52,7 @@ impl<'i, 'p> Report<'p> for ProblemReport<'i, 'p> {
     type Renderer = MarkFinder<'i, 'p>;
 
     fn renderer(&self) -> Self::Renderer {
-        let summarizer = Summarizer::new(self.decoding.catalog).with_record_check(Some(self.decoding));
-        MarkFinder { index: self.index, summarizer }
+        MarkFinder { index: self.index, summarizer: Summarizer::new(self.index.catalog()) }
     }
 
     fn merge(&mut self, part: &mut FirstMarked) -> io::Result<()> {

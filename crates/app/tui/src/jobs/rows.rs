@@ -25,8 +25,6 @@ pub(crate) struct Job {
     pub(crate) numbers: Vec<u64>,
     /// The fields that are columns.
     pub(crate) columns: Option<Arc<FieldColumns>>,
-    /// Set if the filter asks for faults, so that a row shows those in its records.
-    pub(crate) record_check: Option<DecodeOptions<'static>>,
 }
 
 /// A row with short member ids.
@@ -42,22 +40,19 @@ pub(crate) struct ListedRow {
 pub(crate) struct Builder<'p> {
     short: RowBuilder<'p>,
     full: RowBuilder<'p>,
-    checks_records: bool,
+    /// Like `short`, but also finds the faults in records, which is slow.
+    faulty: RowBuilder<'p>,
     decoding: DecodeOptions<'p>,
     zone: Zone,
 }
 
 impl<'p> Builder<'p> {
     pub(crate) fn new(decoding: DecodeOptions<'p>, zone: Zone) -> Self {
-        Self::with_record_check(decoding, zone, None)
-    }
-
-    fn with_record_check(decoding: DecodeOptions<'p>, zone: Zone, record_check: Option<DecodeOptions<'p>>) -> Self {
-        let short = RowBuilder::with_options(decoding).with_short_members().with_topic_ids(true);
+        let short = || RowBuilder::with_options(decoding).with_short_members().with_topic_ids(true);
         Self {
-            short: short.with_record_check(record_check),
+            short: short(),
             full: RowBuilder::with_options(decoding),
-            checks_records: record_check.is_some(),
+            faulty: short().with_record_check(Some(DecodeOptions { decoders: None, ..decoding })),
             decoding,
             zone,
         }
@@ -65,7 +60,9 @@ impl<'p> Builder<'p> {
 
     /// The row of a message, with the comments of the packets before it.
     fn row(&mut self, message: &Message<'_, 'p>, index: &MessageIndex<'p>) -> ListedRow {
-        let mut row = self.short.row(message);
+        let has_faults = index.entry(message.index).is_some_and(|entry| entry.has_faults);
+        let builder = if has_faults { &mut self.faulty } else { &mut self.short };
+        let mut row = builder.row(message);
         row.set(Cell::Comment, |text| text.push_str(&comments(message.index, index)));
         let has_member = message.layout.body.is_some_and(shows_member);
         ListedRow {
@@ -80,12 +77,9 @@ impl<'p> Builder<'p> {
 pub(crate) fn decode(
     index: &MessageIndex<'static>,
     builder: &mut Builder<'static>,
-    Job { numbers, columns, record_check }: Job,
+    Job { numbers, columns }: Job,
     context: &JobContext<'_, Vec<ListedRow>>,
 ) {
-    if builder.checks_records != record_check.is_some() {
-        *builder = Builder::with_record_check(builder.decoding, builder.zone.clone(), record_check);
-    }
     let mut buffer = MessageBuffer::default();
     let mut rows = Vec::new();
     let mut last_reply = context.now();

@@ -205,13 +205,32 @@ fn the_key_for_problems_stops_at_every_row_with_a_mark() {
 }
 
 #[test]
-fn rows_that_are_selected_for_faults_in_records_show_them() {
+fn the_count_of_faults_is_what_the_filter_selects() {
+    let folder = std::fs::read_dir(root().join("tests/data/malformed")).unwrap().map(|entry| entry.unwrap().path());
+    let mut faults = 0;
+    for path in folder.filter(|path| !path.ends_with("README.md")) {
+        with_ui(&path, (200, 50), MONOCHROME, |ui| {
+            let counted = ui.app.context().index.status().faulty;
+            ui.press("f");
+            ui.enter("fault");
+            let index = &ui.app.context().index;
+            let selected = ui.app.list().messages().subset.clone().unwrap();
+            // The filter also lists the other message of each exchange.
+            let is_faulty = |number: &&u64| index.entry(**number).unwrap().has_faults;
+            let has_fault =
+                |number: &u64| is_faulty(&number) || index.counterpart(*number).is_some_and(|other| is_faulty(&&other));
+            assert!(selected.iter().all(has_fault), "{}", path.display());
+            assert_eq!(selected.iter().filter(is_faulty).count() as u64, counted, "{}", path.display());
+            faults += counted;
+        });
+    }
+    assert!(faults > 10, "{faults}");
+}
+
+#[test]
+fn rows_show_the_faults_of_batches_without_a_filter() {
     with_ui(&root().join("tests/data/malformed/crc.pcap"), (200, 50), MONOCHROME, |ui| {
-        let marks = |ui: &TestUi| ui.text().matches("69 B; ! fault at 0x0044").count();
-        assert_eq!(marks(ui), 0);
-        ui.press("f");
-        ui.enter("fault");
-        assert_eq!(marks(ui), 3, "{}", ui.text());
+        assert_eq!(ui.text().matches("69 B; ! fault at 0x0044").count(), 3, "{}", ui.text());
     });
 }
 

@@ -87,17 +87,6 @@ pub(super) fn read(compression: Compression, data: Bytes<'_>, limit: u32, out: &
     reader.finish(result)
 }
 
-/// Whether the first bytes of the data are what Kafka expects. Nothing is decompressed.
-pub(super) fn starts_right(compression: Compression, data: &[u8]) -> bool {
-    match compression.codec {
-        Codec::GZIP => data.starts_with(magic::GZIP),
-        Codec::SNAPPY => other_format(data).is_none() || data.starts_with(magic::SNAPPY_JAVA),
-        Codec::LZ4 => Reader::accepts(compression, Bytes::new(data), |reader| lz4::header(reader).map(drop)),
-        Codec::ZSTD => data.starts_with(magic::ZSTD),
-        _ => false,
-    }
-}
-
 /// The row of the length that precedes the compressed value of a legacy message.
 pub(super) fn value_length(length: i32) -> ContainerRow {
     static LENGTH: ContainerField = ContainerField::new("length", FieldShape::Int32, "number of bytes in the value");

@@ -2,10 +2,11 @@
 
 mod batch;
 pub(super) mod batch_info;
-mod compressed;
+pub(super) mod compressed;
 pub(super) mod framing;
 mod message;
 mod plain;
+pub(super) mod unopened;
 
 use std::mem;
 

@@ -1,6 +1,4 @@
 //! The rules of record batches, and the mistake that explains a batch which breaks one.
-//!
-//! The headers of all batches are checked. Their records are only read on request, or to find the cause of a flaw.
 
 mod checksum;
 mod compression;
@@ -14,9 +12,8 @@ mod tests;
 use std::fmt::Arguments;
 use std::ops::Range;
 
-use super::container::starts_right;
-use super::records::framing::{NextBatch, have_count, next_batch};
-use super::{BatchInfo, Codec};
+use super::BatchInfo;
+use super::records::framing::{NextBatch, next_batch};
 use crate::wire::Bytes;
 use crate::wire::batch::{LOG_OVERHEAD, batch_header};
 
@@ -69,46 +66,74 @@ pub struct Flaw {
     pub text: String,
 }
 
-/// A record, reduced to what can be compared.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct RecordDigest {
+/// A record of format 2 that isn't a control record.
+#[derive(Debug, Clone, Copy)]
+pub struct ReadRecord<'b> {
+    /// The number of its batch in the records field.
+    pub batch: u32,
+    /// Its number in the batch.
+    pub index: u32,
     /// Counted from the batch's base offset.
     pub offset: i64,
     /// `None` if the broker has set it.
     pub timestamp: Option<i64>,
-    /// Hashes of key, value and headers.
-    pub parts: [u64; 3],
+    /// Without its length.
+    pub size: u32,
+    /// The key, or null.
+    pub key: Option<&'b [u8]>,
+    /// The value, or null.
+    pub value: Option<&'b [u8]>,
+    /// As on the wire, without their count.
+    pub headers: &'b [u8],
 }
 
-/// The result of [`validate`].
+/// What is wrong with a records field.
 #[derive(Debug, Clone, Default)]
 pub struct Validation {
     /// The first one for each rule, and only one that is [`Gravity::Corrupt`].
     pub flaws: Vec<Flaw>,
     /// Number of corrupt batches.
     pub corrupt: u32,
-    /// The first records of format 2 that were read, without control records.
-    pub records: Vec<RecordDigest>,
-    /// One of those that were read has a null key.
-    pub has_null_key: bool,
-    /// A batch was too large to be decompressed.
-    pub is_limited: bool,
+    /// Number of records in batches that were too large to be decompressed. A legacy message counts as one.
+    pub unread_records: u64,
 }
 
-/// Checks the batches of a records field, and the records of those that start in the first `inside` bytes.
-pub fn validate(records: &[u8], carrier: Carrier, inside: usize) -> Validation {
-    let mut check = Check { found: Validation::default(), carrier, index: 0, start: 0, previous: None };
-    while let Some(rest) = records.get(check.start..).filter(|rest| !rest.is_empty()) {
-        let Some(size) = check.batch(rest, check.start < inside) else { break };
-        check.index += 1;
-        check.start += size;
+/// Checks a records field by itself, with the default limit of decompression.
+pub fn validate(records: &[u8], carrier: Carrier) -> Validation {
+    Validator::new(None).validate(records, carrier, &mut |_| {})
+}
+
+/// Checks the records fields of one message. They share a limit of decompression, as in the decoder.
+#[derive(Debug, Clone, Copy)]
+pub struct Validator {
+    max_inflate: Option<u32>,
+    compressed_bytes: u32,
+    inflated_bytes: u32,
+}
+
+impl Validator {
+    /// See [`DecodeOptions::max_inflate`](super::DecodeOptions::max_inflate).
+    pub fn new(max_inflate: Option<u32>) -> Self {
+        Self { max_inflate, compressed_bytes: 0, inflated_bytes: 0 }
     }
-    if records.is_empty() && matches!(carrier, Carrier::Produce { version: 3.., .. }) {
-        let text = "there is no batch, but Produce v3 and later need exactly one for each partition".to_owned();
-        let (gravity, path) = (Gravity::Tolerable, String::new());
-        check.found.flaws.push(Flaw { rule: "no-batch", gravity, path, bytes: 0..0, text });
+
+    /// Checks all batches and records of a field. `visit` gets each record when it is read, so its batch may still turn out to be
+    /// corrupt.
+    pub fn validate(&mut self, records: &[u8], carrier: Carrier, visit: &mut dyn FnMut(&ReadRecord<'_>)) -> Validation {
+        let found = Validation::default();
+        let mut check = Check { validator: self, visit, found, carrier, index: 0, start: 0, previous: None };
+        while let Some(rest) = records.get(check.start..).filter(|rest| !rest.is_empty()) {
+            let Some(size) = check.batch(rest) else { break };
+            check.index += 1;
+            check.start += size;
+        }
+        if records.is_empty() && matches!(carrier, Carrier::Produce { version: 3.., .. }) {
+            let text = "there is no batch, but Produce v3 and later need exactly one for each partition".to_owned();
+            let (gravity, path) = (Gravity::Tolerable, String::new());
+            check.found.flaws.push(Flaw { rule: "no-batch", gravity, path, bytes: 0..0, text });
+        }
+        check.found
     }
-    check.found
 }
 
 /// The JSON path and the position of a field in its batch.
@@ -116,7 +141,9 @@ type Place<'n> = (&'n str, Range<usize>);
 
 const MAGIC: Place<'_> = ("magic", 16..17);
 
-struct Check {
+struct Check<'v> {
+    validator: &'v mut Validator,
+    visit: &'v mut dyn FnMut(&ReadRecord<'_>),
     found: Validation,
     carrier: Carrier,
     /// Number and position of the current batch.
@@ -126,9 +153,9 @@ struct Check {
     previous: Option<(u8, i64)>,
 }
 
-impl Check {
+impl Check<'_> {
     /// Checks the batch at the start of `rest`. Returns its size, unless the next one can't be found.
-    fn batch(&mut self, rest: &[u8], looks_inside: bool) -> Option<usize> {
+    fn batch(&mut self, rest: &[u8]) -> Option<usize> {
         let NextBatch::Complete { total, .. } = next_batch(rest) else {
             self.unframed(rest);
             return None;
@@ -147,16 +174,9 @@ impl Check {
             self.add(Gravity::Corrupt, "codec", attributes(info.magic), text);
         } else if let Some((records, header)) = header {
             self.header(info, &header);
-            let (records, count) = (records.as_slice(), header.records_count);
-            let is_plausible = match info.codec() {
-                Codec::NONE => have_count(records, count),
-                _ => starts_right(info.compression(), records) && count >= 0,
-            };
-            if looks_inside || !is_plausible || info.is_control() {
-                self.contents(info, &header, records);
-            }
+            self.contents(info, &header, records.as_slice());
         } else {
-            self.message(info, batch, looks_inside);
+            self.message(info, batch);
         }
         Some(total)
     }
@@ -193,6 +213,10 @@ impl Check {
         }
     }
 
+    fn has_broken(&self, rule: &str) -> bool {
+        self.found.flaws.iter().any(|flaw| flaw.rule == rule)
+    }
+
     fn is_produced(&self) -> bool {
         matches!(self.carrier, Carrier::Produce { .. })
     }
@@ -201,7 +225,7 @@ impl Check {
     fn add(&mut self, gravity: Gravity, rule: &'static str, (field, bytes): Place<'_>, text: Arguments<'_>) {
         let is_corrupt = gravity == Gravity::Corrupt;
         self.found.corrupt += u32::from(is_corrupt);
-        if is_corrupt && self.found.corrupt > 1 || self.found.flaws.iter().any(|it| it.rule == rule && !is_corrupt) {
+        if is_corrupt && self.found.corrupt > 1 || !is_corrupt && self.has_broken(rule) {
             return;
         }
         let path = format!("[{}]{}{field}", self.index, if field.is_empty() { "" } else { "." });

@@ -4,7 +4,8 @@ use super::{DecodeOptions, Fault, FaultKind, Interest, MessageLayout, Part, Span
 
 /// What the decoder makes of a message. The worst thing that it finds decides.
 ///
-/// A verdict covers what was decoded, so a reader that passes over records doesn't learn of the faults in them.
+/// A verdict covers what was decoded, so a reader that doesn't open batches learns of a wrong CRC, but not of faults
+/// in their records.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Verdict {
     /// The bytes match the layout.

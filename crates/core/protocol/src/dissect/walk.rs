@@ -330,9 +330,14 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
     #[inline(never)]
     fn leaf(&mut self, input: &mut Bytes<'_>, member: Member<'p>, nullable: bool) -> Result<(), Halt> {
         if matches!(member.ty(), Type::Records | Type::CompactRecords)
-            && let Some(options) = self.visitor.options().filter(|options| self.state.decodes_records(options))
+            && let Some(options) = self.visitor.options()
         {
-            return self.records(input, member, nullable, options);
+            if self.state.decodes_records(&options) {
+                return self.records(input, member, nullable, options);
+            }
+            if options.verifies_batches {
+                self.verify_batches(*input, member, options);
+            }
         }
         let start = input.offset();
         let value = self.read(input, |bytes| primitive(member.ty(), bytes), member)?;

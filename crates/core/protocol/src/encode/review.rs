@@ -81,7 +81,7 @@ struct Batches<'p> {
 
 impl<'p> Batches<'p> {
     fn check(&mut self, field: Member<'p>, records: &[u8]) {
-        for flaw in validate(records, self.carrier, usize::MAX).flaws {
+        for flaw in validate(records, self.carrier).flaws {
             if flaw.gravity == Gravity::Harmless || self.warnings.contains_key(flaw.rule) {
                 continue;
             }

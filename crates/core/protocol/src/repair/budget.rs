@@ -154,7 +154,7 @@ impl<'p> RepairBudget<'p> {
             }),
             None => false,
         };
-        let options = DecodeOptions { internal_only: true, ..DecodeOptions::new(self.catalog) };
+        let options = DecodeOptions::new(self.catalog).ignoring_batches();
         if outcome.faults > 0 || Verdict::of_message(options, layout, frame).is_malformed() {
             self.skipped += 1;
         }

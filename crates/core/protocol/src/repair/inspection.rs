@@ -68,7 +68,7 @@ pub(super) struct Inspection<'p> {
 impl<'p> Inspection<'p> {
     /// Passes over the batches of ordinary topics.
     pub(super) fn new(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
-        Self::decode(DecodeOptions { internal_only: true, ..options }, layout, frame)
+        Self::decode(options.ignoring_batches(), layout, frame)
     }
 
     /// Also finds the faults in all batches.

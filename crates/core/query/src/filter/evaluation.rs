@@ -437,6 +437,6 @@ impl<'p> FieldConsumer<'p, Target> for Evaluation<'_, 'p> {
 
     fn options(&self) -> Option<DecodeOptions<'p>> {
         // Records are needed only by conditions on their contents, which are evaluated separately.
-        Some(DecodeOptions { internal_only: true, ..self.decoding })
+        Some(self.decoding.ignoring_batches())
     }
 }

@@ -36,7 +36,7 @@ pub struct Summarizer<'p> {
     pub(super) faulty_field: String,
     is_within_group: bool,
     has_short_members: bool,
-    /// How to decode records for their faults. Without it, they are skipped.
+    /// How to decode records for their faults. Without it, batches are only verified.
     record_check: Option<DecodeOptions<'p>>,
 }
 

@@ -169,29 +169,58 @@ fn a_tolerated_flaw_is_a_note() {
     }
 }
 
+/// Many sound batches are produced and fetched first.
+fn long_after_the_start() -> Scenario {
+    let large = RecordBatch::new(0, 0, vec![Record { value: Some(vec![0; 1000]), ..Record::default() }; 5]);
+    let mut scenario = sent(&(0..50).map(|at| (large.clone(), Ok(at * 5))).collect::<Vec<_>>());
+    (0..50).for_each(|at| fetch(&mut scenario, RecordBatch { base_offset: at * 5, ..large.clone() }.encode()));
+    scenario
+}
+
 #[test]
-fn reads_first_and_refused_batches() {
+fn reads_every_produced_batch() {
     let mut wrong = plain(0);
     wrong.records[1].offset_delta = 0;
-    for (before, answer, count) in [(15, Ok(500), 1), (16, Ok(500), 0), (16, Err(87), 1)] {
-        let mut scenario = sent(&(0..before).map(|at| (plain(0), Ok(at * 5))).collect::<Vec<_>>());
+    for answer in [Ok(250), Err(87)] {
+        let mut scenario = long_after_the_start();
         produce(&mut scenario, LINK, 9, wrong.encode_gzip(), answer);
-        assert_eq!(found(scenario).len(), count, "{before} {answer:?}");
+        let expected = "shop sent an invalid record batch to orders. The batch went to orders[0] in Produce v9. \
+                        OffsetDelta of record 1 is 0, but must be 1.";
+        assert_eq!(found(scenario), [expected], "{answer:?}");
     }
 }
 
 #[test]
-fn reads_a_batch_that_is_fetched_over_and_over() {
-    let mut wrong = plain(0);
+fn reads_every_fetched_batch() {
+    let mut wrong = RecordBatch { base_offset: 255, ..plain(0) };
     wrong.records[1].offset_delta = 0;
-    for (fetches, count) in [(3, 0), (130, 1)] {
-        let large = Record { value: Some(vec![0; 40_000]), ..Record::default() };
-        let mut scenario = Scenario::new();
-        fetch(&mut scenario, RecordBatch::new(0, 0, vec![large]).encode());
-        (0..fetches).for_each(|_| fetch(&mut scenario, wrong.encode_gzip()));
-        let expected = "broker 10.0.0.1:9092 returned an invalid record batch from orders. The batch came from \
-                        orders[0] in Fetch v11. OffsetDelta of record 1 is 0, but must be 1 to 4.";
-        assert_eq!(found(scenario), vec![expected; count]);
+    let mut scenario = long_after_the_start();
+    fetch(&mut scenario, [RecordBatch { base_offset: 250, ..plain(0) }.encode(), wrong.encode_gzip()].concat());
+    let expected = "broker 10.0.0.1:9092 returned an invalid record batch from orders. The batch came from \
+                    orders[0] in Fetch v11. OffsetDelta of record 1 is 0, but must be 1 to 4.";
+    assert_eq!(found(scenario), [expected]);
+}
+
+#[test]
+fn compares_every_record_however_the_broker_batches_them() {
+    let numbered = |number: u8| Record { value: Some(vec![number]), ..Record::default() };
+    let batch = |offset, numbers: std::ops::Range<u8>| RecordBatch::new(offset, 0, numbers.map(numbered).collect());
+    for changed in [None, Some(0), Some(49), Some(50), Some(149)] {
+        let mut scenario = long_after_the_start();
+        produce(&mut scenario, LINK, 9, batch(0, 0..100).encode_gzip(), Ok(250));
+        produce(&mut scenario, LINK, 9, batch(0, 100..200).encode(), Ok(350));
+        let mut fetched = batch(300, 50..200);
+        if let Some(position) = changed {
+            fetched.records[position].key = Some(b"k".into());
+        }
+        fetch(&mut scenario, fetched.encode());
+        let expected =
+            changed.map(|position| format!("offset {} of orders[0] in Fetch v11 differs in key ", 300 + position));
+        match (&found(scenario)[..], expected) {
+            ([], None) => {}
+            ([finding], Some(expected)) => assert!(finding.contains(&expected), "{finding}"),
+            other => panic!("{other:?}"),
+        }
     }
 }
 

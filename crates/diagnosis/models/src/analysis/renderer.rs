@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 use kafkascope_pipeline::{Part, Renderer, Rows};
-use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, Gravity, Verdict};
 use kafkascope_query::filter::{Filter, RowFilter};
 use kafkascope_query::records::{self, Found};
 use kafkascope_traffic::conversation::{Event, Message};
@@ -133,6 +133,15 @@ impl<'p> AnalysisRenderer<'p> {
             part.counts.count(message, observation, &part.observations, self.interval, is_copy);
         }
         let faults = FaultSummary::of(observation.fault.as_deref().map(std::slice::from_ref).unwrap_or_default());
-        FaultSummary { faulty: faults.faulty || observation.has_corrupt_batch, ..faults }
+        let faulty = faults.faulty || observation.has_corrupt_batch || self.has_malformed_records(message, observation);
+        FaultSummary { faulty, ..faults }
+    }
+
+    /// Some flaws of batches that can be read also make their message malformed. The decoder says which.
+    fn has_malformed_records(&self, message: &Message<'_, 'p>, observation: &Observation<'p>) -> bool {
+        let mut flaws = observation.flawed().flat_map(|(_, field)| &field.found.flaws);
+        let options = DecodeOptions { decoders: None, ..self.decoding };
+        flaws.any(|flaw| flaw.gravity == Gravity::Invalid)
+            && Verdict::of_message(options, &message.layout, message.frame).is_malformed()
     }
 }

@@ -60,6 +60,8 @@ pub struct Coverage {
     pub messages: u64,
     /// How many of them weren't fully decoded: see [`Selected::undecoded`].
     pub undecoded: u64,
+    /// The records that weren't decompressed, as often as they were sent.
+    pub unread_records: u64,
     pub selected: Selected,
 }
 
@@ -208,6 +210,7 @@ impl Coverage {
         let is_undecoded = (!message.is_decoded && !message.is_at_edge) || is_faulty;
         self.messages += 1;
         self.undecoded += u64::from(is_undecoded);
+        self.unread_records += message.unread_records();
         if message.is_match {
             self.selected.add(message, is_undecoded);
         }

@@ -19,9 +19,9 @@ pub struct Observer<'p> {
 }
 
 impl<'p> Observer<'p> {
-    /// Also decodes the keys and values that have a schema or format.
-    pub fn verify_values(&mut self, options: DecodeOptions<'p>) {
-        self.reader.verify_values(options);
+    /// Also verifies all batches, and for findings the keys and values that have a schema or format.
+    pub fn verify(&mut self, options: DecodeOptions<'p>) {
+        self.reader.verify(options);
     }
 
     /// Reads a message. Its names are those of `part`.

@@ -24,6 +24,7 @@ mod negotiation;
 mod order;
 mod refusals;
 mod rounds;
+mod sent_records;
 mod sentences;
 mod sequences;
 mod sessions;

@@ -5,12 +5,12 @@ use kafkascope_base::bounded::Names;
 use kafkascope_protocol::answer::Outliner;
 use kafkascope_protocol::dissect::{
     BatchInfo, ClusterKey, Codec, Cut, DecodeOptions, Fault, FaultKind, Interest, Marks, Member, RecordsOverview, Span,
-    Value, Visitor, dissect, topic_name, uuid_text,
+    Validator, Value, Visitor, dissect, topic_name, uuid_text,
 };
 use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Meaning, Plan, Side};
 use kafkascope_protocol::repair::{Repair, Repairer, is_suspect};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection};
-use kafkascope_protocol::wire::batch::{batch_header, control_type, message_header, sized_record};
+use kafkascope_protocol::wire::batch::{batch_header, control_type, message_header};
 use kafkascope_protocol::wire::{self, Bytes};
 use kafkascope_query::codes::{FENCED_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER};
 use kafkascope_query::exchange::batch_checksum;
@@ -22,16 +22,17 @@ use super::fields::{FIELDS, command};
 use super::leaders::{LeaderReader, Validity};
 use super::step::{Framing, Step};
 use super::symbols::{Tag, UNNAMED};
+use super::validated::{Examined, RecordsField, Validated};
 use super::{
     Batch, BatchIdentity, Carried, EventType, Fact, FactValue, Field, MAX_FACTS, METADATA_LOG, Misfit, NONE, Needs,
-    Observation, RowData, Shape, Symbol, compacted, key_hash, outline, statements, validated, values,
+    Observation, RowData, Shape, Symbol, compacted, outline, statements, values,
 };
 
 /// Bytes of a batch that are examined for text.
 const SAMPLE: usize = 1024;
 const MAX_CACHED_CONNECTIONS: usize = 1 << 14;
 
-type Buffers<'p> = (Vec<RowData>, Vec<Fact<'p>>, Vec<Carried>, Vec<Batch>, Vec<u8>);
+type Buffers<'p> = (Vec<RowData>, Vec<Fact<'p>>, Vec<Carried>, Vec<Batch>, Validated, Vec<u8>);
 
 impl<'p> Observation<'p> {
     /// Whether its buffers are small enough to be kept for another message.
@@ -40,7 +41,12 @@ impl<'p> Observation<'p> {
         fn size<T>(buffer: &Vec<T>) -> usize {
             buffer.capacity() * size_of::<T>()
         }
-        size(&self.rows) + size(&self.facts) + size(&self.carried) + size(&self.batches) + size(&self.values)
+        size(&self.rows)
+            + size(&self.facts)
+            + size(&self.carried)
+            + size(&self.batches)
+            + size(&self.values)
+            + self.validated.size()
             <= MAX_SIZE
             && self.step.is_none()
             && self.leaders.is_none()
@@ -76,8 +82,9 @@ impl<'p> Observation<'p> {
             buffer.clear();
             std::mem::take(buffer)
         }
-        let Self { rows, facts, carried, batches, frame, .. } = self;
-        (emptied(rows), emptied(facts), emptied(carried), emptied(batches), emptied(frame))
+        let Self { rows, facts, carried, batches, validated, frame, .. } = self;
+        validated.clear();
+        (emptied(rows), emptied(facts), emptied(carried), emptied(batches), std::mem::take(validated), emptied(frame))
     }
 }
 
@@ -103,7 +110,7 @@ pub struct ObservationReader<'p> {
     repairer: Repairer,
     /// The oldest versions in Kafka 4, by API key.
     oldest: Vec<i16>,
-    /// How keys and values are decoded, if they are verified.
+    /// Set if it looks for damage in records.
     verifying: Option<DecodeOptions<'p>>,
     /// The clusters of connections, as of a version of the topic names.
     clusters: (u64, HashMap<u64, ClusterKey>),
@@ -128,9 +135,10 @@ impl<'p> ObservationReader<'p> {
         }
     }
 
-    /// Also decodes the keys and values that have a schema or format, and notes those that don't fit.
-    pub(crate) fn verify_values(&mut self, options: DecodeOptions<'p>) {
-        self.verifying = Some(options).filter(|options| options.decoders.is_some_and(|decoders| !decoders.is_empty()));
+    /// Also verifies all batches. With [`Needs::findings`], these options limit decompression, and the keys and values that have
+    /// a schema or format are decoded too.
+    pub(crate) fn verify(&mut self, options: DecodeOptions<'p>) {
+        self.verifying = Some(options);
     }
 
     /// Reads a message. Its names are added to `names`. Takes the buffers of a `spare` observation.
@@ -212,7 +220,8 @@ impl<'p> ObservationReader<'p> {
         spare: Option<&mut Observation<'p>>,
     ) -> Observation<'p> {
         let shown = message.client_id().map(|id| id.name(self.show_secrets)).filter(|id| !id.is_empty());
-        let (rows, facts, carried, batches, frame) = spare.map(Observation::take_buffers).unwrap_or_default();
+        let (rows, facts, carried, batches, validated, frame) =
+            spare.map(Observation::take_buffers).unwrap_or_default();
         Observation {
             index: message.index,
             time: message.time,
@@ -262,7 +271,7 @@ impl<'p> ObservationReader<'p> {
             carried,
             batches,
             survivors: Vec::new(),
-            validated: Vec::new(),
+            validated,
             values: Vec::new(),
             frame,
             is_of_metadata_log: false,
@@ -274,7 +283,19 @@ impl<'p> ObservationReader<'p> {
     fn read_as_captured(&mut self, message: &Message<'_, 'p>, names: &mut Names, observation: &mut Observation<'p>) {
         let Self { catalog, needs, .. } = *self;
         let earlier_names = names.count();
-        let mut collector = Collector { catalog, needs, message, names, earlier_names, observation, current: NONE };
+        let verifying = self.verifying.as_ref();
+        let validator = new_validator(verifying);
+        let mut collector = Collector {
+            catalog,
+            needs,
+            verifying,
+            validator,
+            message,
+            names,
+            earlier_names,
+            observation,
+            current: NONE,
+        };
         match message.layout.body {
             Some(plan) => {
                 let Recipe { selection, validity, has_statements, command } =
@@ -315,7 +336,10 @@ impl<'p> ObservationReader<'p> {
             collector.observation.frame.reserve_exact(message.frame.len());
             collector.observation.frame.extend_from_slice(message.frame);
         }
-        if let Some(options) = &self.verifying {
+        if let Some(options) = verifying
+            && needs.findings
+            && options.decoders.is_some_and(|decoders| !decoders.is_empty())
+        {
             collector.verify_values(*options);
         }
     }
@@ -341,6 +365,10 @@ impl ObservationReader<'_> {
         let oldest = key.and_then(|key| self.oldest.get(usize::try_from(key.0).ok()?));
         oldest.zip(message.version()).is_some_and(|(oldest, version)| version < *oldest)
     }
+}
+
+fn new_validator(options: Option<&DecodeOptions<'_>>) -> Validator {
+    Validator::new(options.and_then(|options| options.max_inflate))
 }
 
 fn select(plan: &Plan, side: Side, needs: Needs) -> Selection<'_, Field> {
@@ -410,6 +438,8 @@ fn select_errors(selection: &mut Selection<'_, Field>) {
 struct Collector<'a, 'm, 'p> {
     catalog: &'p Catalog,
     needs: Needs,
+    verifying: Option<&'a DecodeOptions<'p>>,
+    validator: Validator,
     message: &'a Message<'m, 'p>,
     names: &'a mut Names,
     /// The number of names before the body was read.
@@ -511,12 +541,21 @@ impl<'p> Collector<'_, '_, 'p> {
     }
 
     fn records(&mut self, member: Member<'p>, records: &[u8], span: Span) {
-        // Checksums come first, because they load the bytes into the cache faster than jumps from record to record do.
-        if self.needs.findings {
-            self.observation.validate(self.message, self.current, records);
+        let has_room = self.observation.facts.len() < MAX_FACTS;
+        let first_batch = self.observation.batches.len();
+        if has_room && (self.needs.batches || self.needs.findings || self.observation.key == Some(ApiKey::SHARE_FETCH))
+        {
+            self.batches(records);
         }
+        let examined = if self.needs.findings {
+            let start = self.position_of(records);
+            let batches = first_batch..self.observation.batches.len();
+            self.observation.validate(&mut self.validator, RecordsField { row: self.current, records, start, batches })
+        } else {
+            Examined::default()
+        };
         let overview = RecordsOverview::counted(self.catalog, records);
-        if self.observation.facts.len() < MAX_FACTS {
+        if has_room {
             let identity =
                 (self.needs.resends && self.observation.is_request()).then(|| BatchIdentity::of(records)).flatten();
             let checksum = if identity.is_some() { batch_checksum(records) } else { None };
@@ -526,19 +565,21 @@ impl<'p> Collector<'_, '_, 'p> {
                 selected: overview,
                 identity,
                 checksum,
+                examined,
             });
-            if self.needs.batches || self.needs.findings || self.observation.key == Some(ApiKey::SHARE_FETCH) {
-                self.batches(records);
-            }
         }
         if self.needs.findings {
-            self.examine(member, records, span, &overview);
+            self.examine(member, records, span, &overview, examined);
         }
+    }
+
+    /// The position in the frame at which some of its bytes start.
+    fn position_of(&self, bytes: &[u8]) -> u32 {
+        bytes.as_ptr().addr().wrapping_sub(self.message.frame.as_ptr().addr()) as u32
     }
 
     fn batches(&mut self, records: &[u8]) {
         let (mut produced, has_shapes) = (0, self.needs.findings && !self.observation.is_replication);
-        let mut is_sampled = has_shapes && validated::is_sampled(self.message);
         for (info, bytes) in BatchInfo::batches(records) {
             let header = batch_header(Bytes::new(bytes)).ok();
             let count = match header {
@@ -566,7 +607,7 @@ impl<'p> Collector<'_, '_, 'p> {
             let first = if has_first { info.base_timestamp } else { info.max_timestamp };
             self.observation.batches.push(Batch {
                 row: self.current,
-                start: bytes.as_ptr().addr().wrapping_sub(self.message.frame.as_ptr().addr()) as u32,
+                start: self.position_of(bytes),
                 size: bytes.len() as u32,
                 offset,
                 records: count,
@@ -583,17 +624,20 @@ impl<'p> Collector<'_, '_, 'p> {
                 control: control.map(|(records, _)| {
                     wire::read(records.as_slice(), control_type).filter(|_| info.codec() == Codec::NONE).unwrap_or(-1)
                 }),
-                shape: if has_shapes {
-                    Shape::of(info, bytes, std::mem::take(&mut is_sampled))
-                } else {
-                    Shape::default()
-                },
+                shape: if has_shapes { Shape::of(info, bytes) } else { Shape::default() },
             });
         }
     }
 
     /// Adds what findings need to know about records.
-    fn examine(&mut self, member: Member<'p>, records: &[u8], span: Span, overview: &RecordsOverview) {
+    fn examine(
+        &mut self,
+        member: Member<'p>,
+        records: &[u8],
+        span: Span,
+        overview: &RecordsOverview,
+        examined: Examined,
+    ) {
         let is_compressed = overview.codecs().any(|codec| codec != Codec::NONE);
         self.add(Field::Records, member, FactValue::Int(overview.records.cast_signed()), span);
         if self.message.side() == Side::Response {
@@ -611,8 +655,8 @@ impl<'p> Collector<'_, '_, 'p> {
         }
         let Some((_, header)) = batch else { return };
         let mut add = |field, value: i64| self.add(field, member, FactValue::Int(value), span);
-        if let Some(key) = contents.and_then(|records| wire::read(records, sized_record)?.key) {
-            add(Field::Key, key_hash(key));
+        if let Some(key) = examined.first_key {
+            add(Field::Key, key);
         }
         if header.producer_id >= 0 {
             add(Field::ProducerId, header.producer_id);
@@ -664,6 +708,7 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
 
     fn reset(&mut self) {
         self.observation.forget_fields();
+        self.validator = new_validator(self.verifying);
         self.names.truncate(self.earlier_names);
         self.current = NONE;
     }
@@ -685,12 +730,18 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
         self.current = row.parent;
     }
 
-    // The same options as for summaries, so that both find the same faults.
+    // The same options as for summaries, so that both find the same faults. For findings, the validator verifies the batches.
     fn options(&self) -> Option<DecodeOptions<'p>> {
-        Some(DecodeOptions { internal_only: true, ..DecodeOptions::new(self.catalog) })
+        let verifies_batches = self.verifying.is_some() && !self.needs.findings;
+        Some(DecodeOptions { internal_only: true, verifies_batches, ..DecodeOptions::new(self.catalog) })
     }
 
     fn fault(&mut self, fault: &Fault) {
+        // As with findings, a wrong CRC casts no doubt on the fields around its batch.
+        if !self.needs.findings && matches!(fault.kind, FaultKind::Crc { .. }) {
+            self.observation.has_corrupt_batch = true;
+            return;
+        }
         self.observation.is_suspect |= is_suspect(fault);
         if !matches!(fault.kind, FaultKind::Truncated { .. }) {
             self.observation.fault.get_or_insert_with(|| Box::new(fault.clone()));

@@ -1,16 +1,16 @@
 //! What batches are like: codec, format, kind of values and size. It has nothing of their contents.
 
-use kafkascope_protocol::dissect::{BatchInfo, Codec, inflate};
+use kafkascope_protocol::dissect::{BatchInfo, ReadRecord};
 use kafkascope_protocol::values::framing::likely_id;
 use kafkascope_protocol::wire::Bytes;
-use kafkascope_protocol::wire::batch::{batch_header, record_bytes, sized_record};
+use kafkascope_protocol::wire::batch::batch_header;
 
 /// Of one batch, or of several together.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Shape {
     /// Positions in [`TRAITS`], as a bit set.
     traits: u32,
-    /// In bytes. Records are only measured if their batch isn't compressed, or is in the sample.
+    /// In bytes. Only the records of format 2 are measured.
     pub largest_record: u32,
     pub largest_batch: u32,
     /// Some records weren't measured.
@@ -60,18 +60,15 @@ const COMPACTED: u8 = 14;
 const KEYS: u8 = 15;
 
 /// The values of a batch whose kind is judged, and the bytes of each that are looked at.
-const MAX_JUDGED: usize = 16;
+const MAX_JUDGED: u32 = 16;
 const SAMPLE: usize = 32;
-/// Limits of decompression, so that the work stays linear.
-const MAX_RATIO: u32 = 64;
-const MAX_INFLATED: u32 = 4 << 20;
 
 impl Shape {
     /// The name of values that start like a schema id. Other binary data can too, so a text must mark it as a guess.
     pub const GUESSED_ID: &str = "schema id";
 
-    /// A compressed batch is only decompressed if it `is_sampled`. Control batches have no shape.
-    pub(super) fn of(info: BatchInfo, batch: &[u8], is_sampled: bool) -> Self {
+    /// The shape of a batch's header. Control batches have none.
+    pub(super) fn of(info: BatchInfo, batch: &[u8]) -> Self {
         if info.is_control() {
             return Self::default();
         }
@@ -79,32 +76,26 @@ impl Shape {
         let traits = u32::from(codec.0 < FORMAT) << codec.0 | 1 << (FORMAT + info.magic.min(2));
         let mut shape =
             Self { traits, largest_record: 0, largest_batch: size, has_unmeasured: true, has_unjudged: true };
-        let Ok((records, header)) = batch_header(Bytes::new(batch)) else { return shape };
+        let Ok((_, header)) = batch_header(Bytes::new(batch)) else { return shape };
         shape.traits |= u32::from(header.records_count <= header.last_offset_delta) << COMPACTED;
-        if codec == Codec::NONE {
-            shape.measure(records);
-        } else if is_sampled {
-            let (mut inflated, limit) = (Vec::new(), size.saturating_mul(MAX_RATIO).min(MAX_INFLATED));
-            if inflate(codec, info.magic, records.as_slice(), limit, &mut inflated).is_ok() {
-                shape.measure(Bytes::new(&inflated));
-            }
+        if header.records_count == 0 {
+            shape.has_unmeasured = false;
+            shape.has_unjudged = false;
         }
         shape
     }
 
-    fn measure(&mut self, mut rest: Bytes<'_>) {
-        let mut count = 0;
-        while let Ok((after, bytes)) = record_bytes(rest) {
-            self.largest_record = self.largest_record.max(bytes.len() as u32);
-            if count < MAX_JUDGED
-                && let Ok((_, record)) = sized_record(rest)
-            {
-                self.traits |= 1 << kind(record.value) | 1 << (KEYS + u8::from(record.key.is_some()));
-            }
-            (rest, count) = (after, count + 1);
+    /// Adds the next record of a batch that has `count`.
+    #[inline]
+    pub(super) fn add_record(&mut self, record: &ReadRecord<'_>, count: u32) {
+        self.largest_record = self.largest_record.max(record.size);
+        if record.index < MAX_JUDGED {
+            self.traits |= 1 << kind(record.value) | 1 << (KEYS + u8::from(record.key.is_some()));
         }
-        self.has_unmeasured = !rest.is_empty();
-        self.has_unjudged = self.has_unmeasured || count > MAX_JUDGED;
+        if record.index + 1 == count {
+            self.has_unmeasured = false;
+            self.has_unjudged = count > MAX_JUDGED;
+        }
     }
 
     #[must_use]
@@ -179,6 +170,7 @@ fn kind(value: Option<&[u8]>) -> u8 {
 
 #[cfg(test)]
 mod tests {
+    use kafkascope_protocol::dissect::{Carrier, Validator};
     use kafkascope_protocol::encode::{Record, RecordBatch};
 
     use super::*;
@@ -187,7 +179,10 @@ mod tests {
         let records = values.iter().map(|value| Record { value: value.map(<[u8]>::to_vec), ..Record::default() });
         let bytes = RecordBatch::new(0, 0, records.collect()).encode();
         let (info, batch) = BatchInfo::batches(&bytes).next().unwrap();
-        Shape::of(info, batch, false)
+        let mut shape = Shape::of(info, batch);
+        Validator::new(None)
+            .validate(batch, Carrier::Fetch(12), &mut |record| shape.add_record(record, values.len() as u32));
+        shape
     }
 
     #[test]

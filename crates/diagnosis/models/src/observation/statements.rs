@@ -294,7 +294,7 @@ impl<'p> Reader<'_, '_, 'p> {
 
 impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
     fn options(&self) -> Option<DecodeOptions<'p>> {
-        Some(DecodeOptions { internal_only: true, ..DecodeOptions::new(self.catalog) })
+        Some(DecodeOptions::new(self.catalog).ignoring_batches())
     }
 
     fn enter(&mut self, scope: Scope<'p>, _: u32) {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use kafkascope_base::text::display_text;
 use kafkascope_protocol::dissect::{
-    BatchInfo, DecodeOptions, Fault, FaultKind, Format, Member, Nesting, SchemaValue, Scope, Span, Value, ValueFault,
+    BatchInfo, DecodeOptions, FaultKind, Format, Member, Nesting, SchemaValue, Scope, Span, Value, ValueFault,
     ValueProblem, ValueRemark, Visitor, dissect, topic_name,
 };
 use kafkascope_protocol::protocol::{Meaning, Side};
@@ -42,8 +42,6 @@ pub(crate) struct BatchValues {
     /// The first ones for each part and defect.
     pub described: Vec<BadValue>,
     pub skipped: Vec<(Obstacle, u64)>,
-    /// Records after a limit of decompression.
-    pub unread: u64,
 }
 
 /// Numbers of keys or of values. Null is not counted.
@@ -190,7 +188,6 @@ pub(super) fn read<'p>(message: &Message<'_, 'p>, options: DecodeOptions<'p>) ->
         topic: None,
         batches: Vec::new(),
         batch: None,
-        stated: 0,
         records: 0,
         delta: 0,
         produced: 0,
@@ -208,8 +205,7 @@ struct Reader<'m> {
     batches: Vec<BatchValues>,
     /// The current batch, unless it is corrupt.
     batch: Option<BatchValues>,
-    /// Its number of records according to its header, and so far.
-    stated: u32,
+    /// Its number of records so far.
     records: u32,
     /// Offset of the current record, relative to the batch.
     delta: i64,
@@ -221,7 +217,7 @@ impl Reader<'_> {
     fn start_batch(&mut self, member: Member<'_>, start: u32) -> Option<BatchValues> {
         let bytes = self.frame.get(start as usize..)?;
         let header = wire::read(bytes, batch_header);
-        (self.stated, self.records) = (header.and_then(|it| it.records_count.try_into().ok()).unwrap_or(0), 0);
+        self.records = 0;
         let legacy = || {
             Some(BatchIdentity { producer: -1, epoch: -1, first: wire::read(bytes, wire::batch::message_header)?.crc })
         };
@@ -237,7 +233,6 @@ impl Reader<'_> {
             subjects: Default::default(),
             described: Vec::new(),
             skipped: Vec::new(),
-            unread: 0,
         })
     }
 
@@ -391,7 +386,6 @@ impl<'m> Visitor<'m> for Reader<'m> {
         if let Scope::Batch(_, _, Nesting::TopLevel) = scope
             && let Some(mut batch) = self.batch.take()
         {
-            batch.unread = batch.unread.saturating_sub(self.records.into());
             batch.subjects =
                 [self.subject(RecordPart::Key, &batch.keys), self.subject(RecordPart::Value, &batch.values)];
             if self.side == Side::Request {
@@ -459,13 +453,6 @@ impl<'m> Visitor<'m> for Reader<'m> {
 
     fn schema_value(&mut self, member: Member<'m>, value: &SchemaValue<'_, 'm>) {
         self.examine(member, value);
-    }
-
-    fn fault(&mut self, fault: &Fault) {
-        if let Some(batch) = self.batch.as_mut().filter(|_| fault.kind.is_limit()) {
-            // The limit is reported before the records that fit, which are subtracted at the end.
-            batch.unread = self.stated.into();
-        }
     }
 }
 

@@ -79,11 +79,7 @@ impl List {
         let selected = self.selected().or(self.navigation.last);
         self.sorter.cancel();
         self.forget_order();
-        let checked_records = self.record_check(context).is_some();
         self.filter.set(filter);
-        if checked_records != self.record_check(context).is_some() {
-            self.decode_rows_again();
-        }
         if self.filter.parsed.is_some() {
             self.pane.messages.subset = Some(Vec::new());
             self.filter.anchor = selected;

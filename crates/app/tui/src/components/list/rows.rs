@@ -2,7 +2,6 @@
 
 use kafkascope_config::action::ViewKind;
 use kafkascope_formats::time_format::TimeFormat;
-use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::row::NO_RESPONSE;
 
 use super::List;
@@ -65,13 +64,8 @@ impl List {
         let missing = self.pane.missing_rows(context.list_height());
         if !missing.is_empty() && !self.row_decoder.is_busy() {
             let columns = self.pane.fields.columns();
-            self.row_decoder.start(Job { numbers: missing, columns, record_check: self.record_check(context) });
+            self.row_decoder.start(Job { numbers: missing, columns });
         }
-    }
-
-    /// How the rows find the faults in records, if the filter asks for faults.
-    pub(super) fn record_check(&self, context: &Context) -> Option<DecodeOptions<'static>> {
-        self.filter.parsed.as_ref()?.record_check(context.decoding)
     }
 
     pub(crate) fn is_loading(&self) -> bool {

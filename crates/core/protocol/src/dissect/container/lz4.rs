@@ -150,7 +150,7 @@ fn frame(reader: &mut Reader<'_, '_>) -> Step {
     Ok(())
 }
 
-pub(super) fn header<'b>(reader: &mut Reader<'b, '_>) -> Step<Header<'b>> {
+fn header<'b>(reader: &mut Reader<'b, '_>) -> Step<Header<'b>> {
     const MIN_SIZE_CODE: u64 = 4;
     let start = reader.input;
     reader.magic(&MAGIC, MAGIC_NUMBER)?;

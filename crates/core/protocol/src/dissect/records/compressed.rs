@@ -131,11 +131,11 @@ thread_local! {
     static BUFFERS: RefCell<Vec<Vec<u8>>> = const { RefCell::new(Vec::new()) };
 }
 
-fn take_buffer() -> Vec<u8> {
+pub(in crate::dissect) fn take_buffer() -> Vec<u8> {
     BUFFERS.with_borrow_mut(Vec::pop).unwrap_or_default()
 }
 
-fn return_buffer(mut buffer: Vec<u8>) {
+pub(in crate::dissect) fn return_buffer(mut buffer: Vec<u8>) {
     const MAX_KEPT: usize = 2;
     /// In time, each thread would keep a buffer for the largest batch.
     const MAX_KEPT_SIZE: usize = 4 << 20;

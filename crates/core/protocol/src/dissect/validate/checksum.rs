@@ -45,7 +45,7 @@ const BATCH_STARTS: &[(usize, &str)] = &[
 const MESSAGE_STARTS: &[(usize, &str)] =
     &[(16, "Magic"), (0, "Offset"), (8, "MessageSize"), (12, "Crc"), (17, "Attributes")];
 
-impl Check {
+impl Check<'_> {
     /// Returns whether the next batch can be looked for after this one, which is at the start of `rest`.
     #[cold]
     pub(super) fn wrong_checksum(&mut self, rest: &[u8], batch: &[u8], magic: u8) -> bool {

@@ -4,13 +4,16 @@ use std::io::Read;
 use std::ops::Range;
 
 use super::Gravity::{Corrupt, Invalid, Tolerable};
-use super::{Check, Place, attributes};
-use crate::dissect::container::{self, Compression, Lz4Option, PlacedFault, PlacedRow, Rows, refused_lz4_option};
+use super::{Check, Place, Validator, attributes};
+use crate::dissect::container::{
+    self, Compression, Lz4Option, Outcome, PlacedFault, PlacedRow, Rows, refused_lz4_option,
+};
 use crate::dissect::inflate::zlib;
-use crate::dissect::{Codec, InflateError, inflate};
+use crate::dissect::records::compressed::take_buffer;
+use crate::dissect::{Codec, InflateError, default_inflate_limit, inflate};
 use crate::wire::Bytes;
 
-/// Limits of decompression, so that the work stays linear.
+/// Limits for trying other codecs, so that the work stays linear.
 const MAX_RATIO: usize = 256;
 const MAX_INFLATED: usize = 16 << 20;
 
@@ -33,7 +36,18 @@ const FORMS: [(&str, Decoder); 5] = [
     ("a size and a raw LZ4 block instead of an LZ4 frame", |data, limit| lz4_block(data.get(4..)?, limit)),
 ];
 
-impl Check {
+impl Validator {
+    fn inflate(&mut self, compression: Compression, data: &[u8], out: &mut Vec<u8>) -> Outcome {
+        self.compressed_bytes = self.compressed_bytes.saturating_add(data.len() as u32);
+        let limit = self.max_inflate.unwrap_or_else(|| default_inflate_limit(self.compressed_bytes));
+        let left = limit.saturating_sub(self.inflated_bytes);
+        let outcome = container::read(compression, Bytes::new(data), left, out, Rows::Wanted);
+        self.inflated_bytes += out.len() as u32;
+        outcome
+    }
+}
+
+impl Check<'_> {
     /// Decompresses data at a position in its batch, or explains why that fails. `fits` recognizes the right result.
     pub(super) fn decompress(
         &mut self,
@@ -45,9 +59,11 @@ impl Check {
         let name = codec.name();
         let place = |bytes: &Range<u32>| (field(magic), at + bytes.start as usize..at + bytes.end as usize);
         let all = place(&(0..data.len() as u32));
-        let mut out = Vec::new();
-        let outcome = container::read(compression, Bytes::new(data), limit(data), &mut out, Rows::Wanted);
-        self.found.is_limited |= matches!(outcome.result, Err(InflateError::Limit(_)));
+        let mut out = take_buffer();
+        let outcome = self.validator.inflate(compression, data, &mut out);
+        if let Err(InflateError::Limit(_)) = outcome.result {
+            self.found.unread_records += compression.records.map_or(1, |count| u64::try_from(count).unwrap_or(0));
+        }
         let objection =
             |placed: &PlacedRow| Some((placed.row.objection(placed.bytes.len() as u32)?, place(&placed.bytes)));
         if let Some(PlacedFault { fault, bytes }) = &outcome.fault {

@@ -1,4 +1,4 @@
-//! Reads records as the protocol defines them, and as implementations get them wrong.
+//! Explains records that are wrong, by reading them as the protocol defines them, and as implementations get them wrong.
 
 use std::fmt::Write;
 use std::ops::Range;
@@ -76,20 +76,15 @@ const MISTAKES: &[(Changes, &str)] = &[
 ];
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Record<'a> {
-    pub index: i32,
-    pub timestamp_delta: i64,
-    pub offset_delta: i64,
-    pub key: Option<&'a [u8]>,
-    pub value: Option<&'a [u8]>,
-    pub headers: &'a [u8],
+pub(super) struct Record {
+    index: i32,
     /// The position and the value of each of [`FIELDS`].
     numbers: [(Range<usize>, i64); 7],
 }
 
-impl Record<'_> {
+impl Record {
     /// Its number, and the JSON name and the position of a field.
-    pub(super) fn place(&self, field: usize) -> (i32, &'static str, Range<usize>) {
+    fn place(&self, field: usize) -> (i32, &'static str, Range<usize>) {
         let bytes = self.numbers.get(field).map_or(0..0, |(bytes, _)| bytes.clone());
         (self.index, FIELDS.get(field).map_or("", |(_, name)| name), bytes)
     }
@@ -110,7 +105,7 @@ pub(super) fn fit(records: &[u8], dialect: Dialect, count: i32) -> bool {
 }
 
 /// Reads records up to the end of the data, and returns their number.
-pub(super) fn walk<'a>(records: &'a [u8], dialect: Dialect, visit: &mut dyn FnMut(&Record<'a>)) -> Result<i32, Stop> {
+pub(super) fn walk(records: &[u8], dialect: Dialect, visit: &mut dyn FnMut(&Record)) -> Result<i32, Stop> {
     let mut reader = Reader { rest: Bytes::new(records), dialect, record: Record::default() };
     while !reader.rest.is_empty() {
         reader.record()?;
@@ -118,6 +113,18 @@ pub(super) fn walk<'a>(records: &'a [u8], dialect: Dialect, visit: &mut dyn FnMu
         reader.record.index += 1;
     }
     Ok(reader.record.index)
+}
+
+/// Locates a field of a record that can be read. Returns the record's number, and the JSON name and the position of the field.
+pub(super) fn place(records: &[u8], index: i32, field: usize) -> (i32, &'static str, Range<usize>) {
+    let mut found = Record::default();
+    // Later records may be unreadable.
+    let _ = walk(records, STANDARD, &mut |record| {
+        if record.index == index {
+            found = record.clone();
+        }
+    });
+    found.place(field)
 }
 
 /// The mistakes with which the records fit exactly, if there are any.
@@ -171,25 +178,25 @@ fn hex(bytes: &[u8]) -> String {
 struct Reader<'a> {
     rest: Bytes<'a>,
     dialect: Dialect,
-    record: Record<'a>,
+    record: Record,
 }
 
-impl<'a> Reader<'a> {
+impl Reader<'_> {
     /// The fields aren't confined to the stated length, so that the right one can be named.
     fn record(&mut self) -> Result<(), Stop> {
         let (stated, start) = (self.field(LENGTH)?, self.rest.offset());
         self.field(ATTRIBUTES)?;
-        (self.record.timestamp_delta, self.record.offset_delta) = (self.field(TIMESTAMP)?, self.field(OFFSET)?);
-        let length = self.field(KEY)?;
-        self.record.key = self.bytes(KEY, length)?;
-        let length = self.field(VALUE)?;
-        self.record.value = self.bytes(VALUE, length)?;
-        let (count, headers) = (self.field(HEADERS)?, self.rest.as_slice());
+        self.field(TIMESTAMP)?;
+        self.field(OFFSET)?;
+        for field in [KEY, VALUE] {
+            let length = self.field(field)?;
+            self.skip(field, length)?;
+        }
+        let count = self.field(HEADERS)?;
         if count < 0 {
             return Err(self.stop(HEADERS, &format!("is {count}, but can't be negative")));
         }
         (0..count).try_for_each(|index| self.header(index))?;
-        self.record.headers = headers.get(..headers.len() - self.rest.len()).unwrap_or_default();
         let actual = i64::from(self.rest.offset() - start);
         if stated != actual && self.dialect.first() != Some(&Absent) {
             return Err(self.stop(LENGTH, &format!("is {stated}, but its fields take {actual} B")));
@@ -210,7 +217,7 @@ impl<'a> Reader<'a> {
                     format!("the key of header {index} of record {record} has length {length}, but can't be null");
                 return Err(Stop { rule: "header-key", record, field: "headers", bytes, text });
             }
-            self.bytes(VALUE, length)?;
+            self.skip(VALUE, length)?;
         }
         Ok(())
     }
@@ -243,12 +250,12 @@ impl<'a> Reader<'a> {
     }
 
     /// Any negative length means null.
-    fn bytes(&mut self, field: usize, length: i64) -> Result<Option<&'a [u8]>, Stop> {
-        let Ok(size) = usize::try_from(length) else { return Ok(None) };
-        let (rest, bytes) = wire::take(self.rest, size)
+    fn skip(&mut self, field: usize, length: i64) -> Result<(), Stop> {
+        let Ok(size) = usize::try_from(length) else { return Ok(()) };
+        let (rest, _) = wire::take(self.rest, size)
             .map_err(|_| self.stop(field, &format!("is {length}, but only {} B follow", self.rest.len())))?;
         self.rest = rest;
-        Ok(Some(bytes))
+        Ok(())
     }
 
     fn position(&self) -> usize {

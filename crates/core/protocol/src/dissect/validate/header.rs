@@ -12,7 +12,7 @@ const PRODUCER_EPOCH: Place<'_> = ("producerEpoch", 51..53);
 const BASE_SEQUENCE: Place<'_> = ("baseSequence", 53..57);
 pub(super) const RECORDS_COUNT: Place<'_> = ("recordsCount", 57..61);
 
-impl Check {
+impl Check<'_> {
     /// What applies to all formats.
     pub(super) fn format(&mut self, info: BatchInfo) {
         let (magic, offset) = (info.magic, info.base_offset);

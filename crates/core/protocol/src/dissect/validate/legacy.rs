@@ -2,21 +2,20 @@
 
 use super::Check;
 use super::Gravity::{Corrupt, Invalid};
-use crate::dissect::container::starts_right;
 use crate::dissect::records::batch_info::checksum;
 use crate::dissect::{BatchInfo, Codec};
 use crate::wire::batch::message_header;
 use crate::wire::{self, Bytes};
 
-impl Check {
-    pub(super) fn message(&mut self, info: BatchInfo, message: &[u8], looks_inside: bool) {
+impl Check<'_> {
+    pub(super) fn message(&mut self, info: BatchInfo, message: &[u8]) {
         let (codec, magic) = (info.codec(), info.magic);
         let Some(value) = value(message) else {
             let text = format_args!("the lengths of its key and value don't add up to its size in format {magic}");
             return self.add(Corrupt, "record", ("", 0..message.len()), text);
         };
         let at = message.len() - value.len();
-        if codec == Codec::NONE || starts_right(info.compression(), value) && !looks_inside {
+        if codec == Codec::NONE {
             return;
         }
         let Some(set) = self.decompress(info.compression(), (value, at), &is_set) else { return };

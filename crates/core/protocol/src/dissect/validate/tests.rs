@@ -54,12 +54,12 @@ fn compress(batch: &RecordBatch, codec: u8) -> Vec<u8> {
 }
 
 fn texts(records: &[u8], carrier: Carrier) -> Vec<String> {
-    validate(records, carrier, usize::MAX).flaws.into_iter().map(|flaw| flaw.text).collect()
+    validate(records, carrier).flaws.into_iter().map(|flaw| flaw.text).collect()
 }
 
 #[track_caller]
 fn has(records: &[u8], carrier: Carrier, rule: &str, bytes: Range<usize>, text: &str) {
-    let flaws = validate(records, carrier, usize::MAX).flaws;
+    let flaws = validate(records, carrier).flaws;
     let is_right = matches!(&*flaws, [it] if it.rule == rule && it.bytes == bytes && it.text.contains(text));
     assert!(is_right, "{rule} {bytes:?} {text}: {flaws:#?}");
 }
@@ -86,7 +86,7 @@ fn lz4_blocks_with_few_last_literals_are_refused_only_if_kafka_refuses_them() {
         for last in 0..=5 {
             let block = [sequence(literals, Some(matched)), sequence(last, None)].concat();
             let frame = [header, &(block.len() as u32).to_le_bytes(), &block, end_mark].concat();
-            let flaws = validate(&with_data(&batch(), 3, &frame), PRODUCE, usize::MAX).flaws;
+            let flaws = validate(&with_data(&batch(), 3, &frame), PRODUCE).flaws;
             let has = |rule: &str| flaws.iter().any(|flaw| flaw.rule == rule && flaw.text.contains("5 literal bytes"));
             let expected = (last < fewest, (fewest..5).contains(&last));
             assert_eq!((has("compression"), has("container")), expected, "{literals} {matched} {last}");
@@ -102,7 +102,9 @@ fn names_seeded_mistakes_and_accepts_valid_batches() {
         let valid = with_data(&batch, codec, &compress(&batch, codec));
         let (carrier, length) = (if rng.bool() { PRODUCE } else { FETCH }, valid.len() as u32 - 12);
         assert_eq!(texts(&valid, carrier), [""; 0]);
-        assert_eq!(validate(&valid, carrier, 1).records.len(), batch.records.len());
+        let mut values = Vec::new();
+        Validator::new(None).validate(&valid, carrier, &mut |record| values.push(record.value.map(<[u8]>::to_vec)));
+        assert!(values.iter().eq(batch.records.iter().map(|record| &record.value)));
         let right = crc32c::crc32c(&valid[21..]);
         for (at, value, cause) in [
             (17, crc32fast::hash(&valid[21..]), "it is a CRC-32 where format 2 needs CRC-32C"),
@@ -127,7 +129,7 @@ fn names_seeded_mistakes_and_accepts_valid_batches() {
         damaged[at] ^= rng.u8(1..);
         assert!(matches!(&*texts(&damaged, carrier), [text] if !text.contains("because")));
         BatchInfo::repair_checksum(&mut damaged);
-        assert!(validate(&damaged, carrier, 1).flaws.iter().all(|flaw| flaw.bytes.end <= damaged.len()));
+        assert!(validate(&damaged, carrier).flaws.iter().all(|flaw| flaw.bytes.end <= damaged.len()));
         assert!(texts(&valid[..rng.usize(..valid.len())], FETCH).is_empty());
     }
 }
@@ -269,8 +271,12 @@ fn checks_legacy_messages() {
 }
 
 #[test]
-fn says_nothing_about_what_is_too_large() {
+fn counts_the_records_beyond_the_limit_of_a_message() {
     let batch = RecordBatch::new(0, 0, vec![Record { value: Some(vec![0; 1 << 20]), ..Record::default() }]);
-    let found = validate(&with_data(&batch, 4, &compress(&batch, 4)), PRODUCE, 1);
-    assert!(found.is_limited && found.flaws.is_empty());
+    let records = with_data(&batch, 4, &compress(&batch, 4));
+    assert_eq!(validate(&records, PRODUCE).unread_records, 0, "a high ratio alone is no reason");
+    let mut validator = Validator::new(Some(5 << 19));
+    let fields = [(); 3].map(|()| validator.validate(&records, PRODUCE, &mut |_| {}));
+    assert_eq!(fields.each_ref().map(|found| found.unread_records), [0, 0, 1]);
+    assert!(fields.iter().all(|found| found.flaws.is_empty()));
 }

@@ -7,9 +7,10 @@
 
 use super::{FieldConsumer, FieldValue, ScopeId, SelectedField, Selection};
 use crate::dissect::{
-    DecodeOptions, Interest, Marks, Member, MessageLayout, Skipper, Span, Value, may_hold_secrets, primitive,
+    DecodeOptions, Interest, Marks, Member, MessageLayout, Skipper, Span, Value, are_intact, may_hold_secrets,
+    primitive,
 };
-use crate::protocol::{Catalog, Element, Field, FieldRole, Plan, SchemaKind, Skip, Struct, Type};
+use crate::protocol::{Catalog, Element, Field, FieldRole, Plan, SchemaKind, Side, Skip, Struct, Type};
 use crate::wire::{self, Bytes};
 
 /// Messages with structs that are nested more deeply are left to the decoder.
@@ -53,6 +54,7 @@ enum Kind<'p, T> {
     Value,
     /// The name or id of a topic in a message with records.
     Topic,
+    Records,
     Struct(Box<Route<'p, T>>),
     Structs(&'p Element, Box<Route<'p, T>>),
     /// An array of values, with the targets of its elements.
@@ -68,6 +70,8 @@ struct Pass<'t, 'p, C> {
     input_end: usize,
     /// Set if the decoder would decode the records of internal topics, which the catalog knows.
     catalog: Option<&'p Catalog>,
+    /// Set to the side of the message if the decoder would verify its batches.
+    verified_side: Option<Side>,
     consumer: &'t mut C,
 }
 
@@ -91,8 +95,9 @@ impl<'p, T: Clone> MessageRoute<'p, T> {
         }
         let Some(body) = complete_body(layout, frame) else { return false };
         let catalog = options.map(|options| options.catalog);
-        let rest =
-            self.body.visit(body, None, &mut Pass { plan: self.plan, input_end: frame.len(), catalog, consumer });
+        let verified_side = options.is_some_and(|options| options.verifies_batches).then_some(layout.side);
+        let mut pass = Pass { plan: self.plan, input_end: frame.len(), catalog, verified_side, consumer };
+        let rest = self.body.visit(body, None, &mut pass);
         let is_flawless = rest.is_some_and(<[u8]>::is_empty);
         if !is_flawless {
             consumer.reset();
@@ -184,6 +189,7 @@ impl<'p, T: Clone> Kind<'p, T> {
                 element => Self::Values(element, element_targets.into()),
             },
             (_, FieldRole::Topic | FieldRole::TopicId) if plan.has_records() => Self::Topic,
+            (Type::Records | Type::CompactRecords, _) => Self::Records,
             (Type::Int16, _) => Self::Int16,
             (Type::Int32, _) => Self::Int32,
             (Type::Int64, _) => Self::Int64,
@@ -263,10 +269,11 @@ impl<'p, T> Stop<'p, T> {
             Kind::Int16 => wire::int16(bytes).map(|(rest, number)| (rest, Value::Int(number.into()))).ok()?,
             Kind::Int32 => wire::int32(bytes).map(|(rest, number)| (rest, Value::Int(number.into()))).ok()?,
             Kind::Int64 => wire::int64(bytes).map(|(rest, number)| (rest, Value::Int(number))).ok()?,
-            kind @ (Kind::Value | Kind::Topic) => {
+            kind @ (Kind::Value | Kind::Topic | Kind::Records) => {
                 let (rest, value) = primitive(field.ty, bytes).ok()?;
                 let is_refused = is_null(value) && !field.nullable
-                    || matches!(kind, Kind::Topic) && pass.catalog.is_some_and(|catalog| is_internal(value, catalog));
+                    || matches!(kind, Kind::Topic) && pass.catalog.is_some_and(|catalog| is_internal(value, catalog))
+                    || matches!(kind, Kind::Records) && pass.verified_side.is_some_and(|side| is_damaged(value, side));
                 if is_refused {
                     return None;
                 }
@@ -368,6 +375,10 @@ impl<'p, C> Pass<'_, 'p, C> {
 
 fn is_null(value: Value<'_>) -> bool {
     matches!(value, Value::String(None) | Value::Bytes(None) | Value::Records(None))
+}
+
+fn is_damaged(records: Value<'_>, side: Side) -> bool {
+    matches!(records, Value::Records(Some(batches)) if !are_intact(batches, side == Side::Response))
 }
 
 /// Whether the input can hold `count` items. If it can't, the decoder reads none of them.

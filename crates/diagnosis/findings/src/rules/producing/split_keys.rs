@@ -42,14 +42,15 @@ mod tests {
 
     use crate::tests::{Link, Scenario, int, summaries, text};
 
-    /// `shop` sends three keys to partition 0. Then `import` sends them to each of these partitions.
+    /// `shop` sends three keys to partition 0. Then `import` sends them, compressed, to each of these partitions.
     fn findings(partitions: &[i64]) -> Vec<String> {
         let mut scenario = Scenario::new();
         let later = partitions.iter().map(|partition| (Link("import", 2, 1), *partition));
         for (link, partition) in [(Link("shop", 1, 1), 0)].into_iter().chain(later) {
             for key in 1..=3 {
                 let record = Record { key: Some(vec![key]), ..Record::default() };
-                let records = Datum::Records(Some(RecordBatch::new(0, 0, vec![record]).encode()));
+                let batch = RecordBatch::new(0, 0, vec![record]);
+                let records = Datum::Records(Some(if link.0 == "shop" { batch.encode() } else { batch.encode_gzip() }));
                 let request = [
                     ("topicData[0].name", text("orders")),
                     ("topicData[0].partitionData[0].index", int(partition)),

@@ -49,8 +49,6 @@ pub struct SkippedValues {
     pub by_obstacle: Table<Obstacle, u64, MAX_OBSTACLES>,
     /// Keys and values with [`Obstacle::NoSchema`].
     pub without_schema: u64,
-    /// Records that weren't decompressed.
-    pub unread_records: u64,
 }
 
 impl Values {
@@ -138,7 +136,6 @@ impl Values {
 
 impl SkippedValues {
     fn add(&mut self, batch: &BatchValues) {
-        self.unread_records += batch.unread;
         for (obstacle, count) in &batch.skipped {
             let (_, total) = self.by_obstacle.row(obstacle.clone());
             *total += count;

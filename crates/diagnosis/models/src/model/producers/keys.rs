@@ -1,4 +1,4 @@
-//! Whether producers agree on the partitions of keys. Only the first key of each uncompressed batch is read.
+//! Whether producers agree on the partitions of keys. It compares the first key of each batch.
 
 use kafkascope_base::bounded::{Recent, SmallTable};
 

@@ -2,15 +2,15 @@
 //!
 //! Unless the log is truncated in between, the next batch must get later offsets, and a fetch must return the record unchanged.
 
-use kafkascope_base::bounded::{Recent, Table};
+use kafkascope_base::bounded::Table;
 use kafkascope_base::duration::Duration;
-use kafkascope_protocol::dissect::{RecordDigest, Validation};
 
 use super::append::{Acknowledged, Append, Known, RECENTLY};
 use super::figures::inconsistent_log::{ChangedRecord, ReusedOffsets};
+use super::sent_records::SentRecords;
 use super::{Harm, Rule, Violations};
 use crate::model::{Offset, Writes};
-use crate::observation::{BatchIdentity, Field, Observation, Place};
+use crate::observation::{BatchIdentity, Field, Observation, Place, RecordDigest};
 
 const OVERLAP: Rule = Rule { finding: "inconsistent-log", variant: "", harm: Harm::Known };
 const CHANGED: Rule = Rule { finding: "inconsistent-log", variant: "changed-record", harm: Harm::Known };
@@ -21,21 +21,13 @@ const RESTAMPED: Rule = Rule { harm: Harm::Unproven, ..CHANGED };
 const AT_ONCE: Duration = Duration::from_seconds(2);
 /// For how long fetched records are compared.
 const MAX_AGE: Duration = Duration::from_seconds(30);
-const MAX_RECORDS: usize = 1 << 14;
 /// The names of [`RecordDigest::parts`].
 const PARTS: [&str; 3] = ["key", "value", "headers"];
 
 #[derive(Debug, Default)]
 pub(super) struct Acknowledgments {
     last: Table<Place, Option<Last>>,
-    /// The acknowledged records that were read, by their offsets. They are only a sample.
-    records: Recent<(Place, i64), SentRecord, MAX_RECORDS>,
-}
-
-#[derive(Debug)]
-struct SentRecord {
-    digest: RecordDigest,
-    batch: Acknowledged,
+    records: SentRecords,
 }
 
 /// The latest acknowledged batch of a partition.
@@ -53,13 +45,7 @@ impl Acknowledgments {
     }
 
     /// Returns whether the broker has given out offsets again although its log wasn't truncated.
-    pub(super) fn append(
-        &mut self,
-        append: &Append<'_, '_>,
-        read: Option<Validation>,
-        known: &Known<'_>,
-        violations: &mut Violations,
-    ) -> bool {
+    pub(super) fn append(&mut self, append: &Append<'_, '_>, known: &Known<'_>, violations: &mut Violations) -> bool {
         let Some(slot) = self.last.entry(append.place) else { return false };
         let last = slot.take();
         let Some((now, response)) = append.acknowledged().zip(append.response) else { return false };
@@ -73,8 +59,8 @@ impl Acknowledgments {
         });
         *slot = Some(Last { acknowledged: now, identity, went_back: overlapped.is_some() });
 
-        if let Some(read) = read {
-            self.remember_records(append.place, read, now);
+        if let Some(carried) = append.row.carried() {
+            self.records.add(append.place, now, append.request.digests_of(carried.examined));
         }
 
         let Some(Last { acknowledged: before, went_back, .. }) = overlapped else { return false };
@@ -94,18 +80,6 @@ impl Acknowledgments {
         true
     }
 
-    fn remember_records(&mut self, place: Place, read: Validation, batch: Acknowledged) {
-        if !read.flaws.iter().all(|flaw| flaw.gravity.keeps_records()) {
-            return;
-        }
-        for (digest, offset) in read.records.into_iter().zip(batch.offset..batch.end) {
-            // The broker answers a repeated sequence number with the offsets of the first batch.
-            if self.records.get(&(place, offset)).is_none() {
-                self.records.insert((place, offset), SentRecord { digest, batch });
-            }
-        }
-    }
-
     /// Reports the first record of each partition in a Fetch response that differs from the one that was acknowledged.
     pub(super) fn fetched(
         &self,
@@ -114,22 +88,22 @@ impl Acknowledgments {
         writes: &Writes,
         violations: &mut Violations,
     ) {
-        for (row, validated) in response.validated() {
+        for (row, digests) in response.digests() {
             let Some(place @ (topic, _)) = row.place() else { continue };
             if writes.logs.get(&place).is_none_or(|log| log.truncation.is_some()) {
                 continue;
             }
-            for fetched in &validated.found.records {
-                let Some(sent) = self.records.get(&(place, fetched.offset)) else { continue };
-                let Some(parts) = changed_parts(&sent.digest, fetched) else { continue };
-                if !known.is_same_log(place, &sent.batch, response, MAX_AGE) {
+            for (batch, sent, fetched) in self.records.pairs(place, digests) {
+                let is_unchanged = sent.parts == fetched.parts && !is_restamped(sent, fetched);
+                if is_unchanged || !known.is_same_log(place, &batch.acknowledged, response, MAX_AGE) {
                     continue;
                 }
-                let rule = if is_restamped(&sent.digest, fetched) { RESTAMPED } else { CHANGED };
+                let Some(parts) = changed_parts(sent, fetched) else { continue };
+                let rule = if is_restamped(sent, fetched) { RESTAMPED } else { CHANGED };
                 let violation = violations.add(rule, response, row.get(Field::Records)).affects(topic);
-                let message = sent.batch.moment.message;
+                let message = batch.acknowledged.moment.message;
                 violation.describe(ChangedRecord { place, offset: Offset::new(fetched.offset), parts, message });
-                violation.contradicts(sent.batch.citation());
+                violation.contradicts(batch.acknowledged.citation());
                 break;
             }
         }

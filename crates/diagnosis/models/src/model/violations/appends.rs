@@ -6,7 +6,7 @@ use kafkascope_query::exchange::Exchange;
 use super::Violations;
 use super::acknowledgments::Acknowledgments;
 use super::append::{Append, Known};
-use super::batches::Batches;
+use super::batches::{self, Batches};
 use super::sequences::Sequences;
 use super::transactional::Transactional;
 use crate::model::Writes;
@@ -90,8 +90,8 @@ impl Appends {
             let offset = if records > 0 && !request.has_corrupt_batch { offset } else { None };
             let is_failed = error.is_some() || exchange.outcome.is_lost();
             let append = Append { request, response, row, place, records, error, offset, log_start, is_failed, writes };
-            let read = self.batches.append(&append, known, violations);
-            if self.acknowledgments.append(&append, read, known, violations) {
+            batches::check_refusal(&append, known, violations);
+            if self.acknowledgments.append(&append, known, violations) {
                 self.overlaps.push(place);
             }
             self.sequences.append(&append, known, violations);

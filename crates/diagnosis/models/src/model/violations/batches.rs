@@ -1,7 +1,7 @@
 //! Batches that break a rule, and valid ones that are called corrupt.
 
-use kafkascope_base::bounded::{SmallTable, Table};
-use kafkascope_protocol::dissect::{Flaw, Gravity, Validation, validate};
+use kafkascope_base::bounded::SmallTable;
+use kafkascope_protocol::dissect::{Flaw, Gravity, Validation};
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::CORRUPT_MESSAGE;
 
@@ -11,25 +11,19 @@ use super::figures::refused_valid_batch::CalledCorrupt;
 use super::sentences::sentences;
 use super::{First, Harm, Rule, Sender, Violations};
 use crate::model::{Citation, CitedField, Subject, Tally};
-use crate::observation::{Field, Instance, Observation, Row, Symbol};
+use crate::observation::{Field, Observation, Row};
 
 const CALLED_CORRUPT: Rule = Rule { finding: "refused-valid-batch", variant: "", harm: Harm::Known };
 
-/// The records of this many batches of a producer for a topic are read, besides those that are refused.
-const FIRST_BATCHES: u8 = 16;
 /// Brokers with this version of Produce refuse records without a key with `INVALID_RECORD` (KIP-467).
 const INVALID_RECORD_SINCE: i64 = 8;
 /// The first version of Produce with record batches instead of message sets (KIP-98).
 const RECORD_BATCH_SINCE: i16 = 3;
-/// Flaws are compared with those of this many partitions of their request, so that the work stays linear.
-const MAX_COMPARED: usize = 16;
 
 #[derive(Debug, Default)]
 pub(super) struct Batches {
     /// The corrupt batches of each instance or broker in each topic.
     pub corrupt: SmallTable<Subject, Corrupt>,
-    /// Number of readable batches whose records were read.
-    read: Table<(Instance, Symbol), u8>,
 }
 
 /// Messages with corrupt batches.
@@ -57,53 +51,16 @@ struct Inspected<'o, 'p> {
 
 impl Batches {
     pub(super) fn has_overflowed(&self) -> bool {
-        self.corrupt.has_overflowed() || self.read.has_overflowed()
+        self.corrupt.has_overflowed()
     }
 
     pub(super) fn message(&mut self, message: &Observation<'_>, violations: &mut Violations) {
-        for (row, validated) in message.validated() {
-            let inspected = Inspected { message, row, start: validated.start, found: &validated.found };
-            for flaw in &validated.found.flaws {
+        for (row, flawed) in message.flawed() {
+            let inspected = Inspected { message, row, start: flawed.start, found: &flawed.found };
+            for flaw in &flawed.found.flaws {
                 self.add_flaw(&inspected, flaw, violations);
             }
         }
-    }
-
-    /// Reads the records of a produced batch if it has failed, or is one of its producer's first for the topic.
-    pub(super) fn append(
-        &mut self,
-        append: &Append<'_, '_>,
-        known: &Known<'_>,
-        violations: &mut Violations,
-    ) -> Option<Validation> {
-        let Append { request, row, place: (topic, _), .. } = *append;
-        let read = self.read.entry((request.instance(), topic));
-        let is_among_first = read.as_deref().is_some_and(|read| *read < FIRST_BATCHES);
-        if !append.is_failed && !is_among_first {
-            return None;
-        }
-        // A corrupt batch has been counted with its message.
-        if request.has_corrupt_batch {
-            return None;
-        }
-        let start = row.batches().first()?.start;
-        let bytes = append.bytes()?;
-        let found = validate(bytes, request.carrier(), usize::MAX);
-        if let Some(read) = read
-            && found.flaws.iter().all(|flaw| flaw.gravity.keeps_records())
-        {
-            *read = read.saturating_add(1);
-        }
-        let reported = rules_reported_with(request);
-        let inspected = Inspected { message: request, row, start, found: &found };
-        for flaw in found.flaws.iter().filter(|flaw| !reported.contains(&flaw.rule)) {
-            self.add_flaw(&inspected, flaw, violations);
-        }
-        let is_valid = found.flaws.is_empty() && reported.is_empty() && !found.is_limited && request.fault.is_none();
-        if is_valid && append.error == Some(CORRUPT_MESSAGE) {
-            add_called_corrupt(append, &found, known, violations);
-        }
-        Some(found)
     }
 
     #[cold]
@@ -157,16 +114,16 @@ impl Inspected<'_, '_> {
     }
 }
 
-/// The rules of the flaws that [`Batches::message`] has already found in a request.
-fn rules_reported_with(request: &Observation<'_>) -> Vec<&'static str> {
-    let partitions = request.validated().take(MAX_COMPARED);
-    partitions.flat_map(|(_, validated)| &validated.found.flaws).map(|flaw| flaw.rule).collect()
-}
-
-/// Blames the broker for answering a valid batch with `CORRUPT_MESSAGE`.
-fn add_called_corrupt(append: &Append<'_, '_>, found: &Validation, known: &Known<'_>, violations: &mut Violations) {
+/// Blames the broker if it has answered a valid batch with `CORRUPT_MESSAGE`.
+pub(super) fn check_refusal(append: &Append<'_, '_>, known: &Known<'_>, violations: &mut Violations) {
     let request = append.request;
-    let Some(response) = append.response else { return };
+    let Some(response) = append.response.filter(|_| append.error == Some(CORRUPT_MESSAGE)) else { return };
+    let Some(found) = append.row.carried().map(|carried| carried.examined) else { return };
+    // A broker may refuse a whole request for the batch of one partition.
+    let is_valid = found.is_valid && request.flawed().next().is_none() && request.fault.is_none();
+    if !is_valid {
+        return;
+    }
     let offered = known.nodes.server(request.broker).and_then(|server| server.max_version(ApiKey::PRODUCE));
     let newest_version = offered.unwrap_or(0).max(request.version.into());
     // Older brokers also say that of a record without a key in a compacted topic.

@@ -54,8 +54,8 @@ pub(crate) fn unexamined(cx: &Context<'_>) -> Unexamined {
         let count = keys_or_values(undecided.unknown_subject);
         unexamined.texts.push(format!("{count} without a schema id may need one ({reason})"));
     }
-    if skipped.unread_records > 0 {
-        let count = counted(skipped.unread_records, "record", "records");
+    if cx.coverage.unread_records > 0 {
+        let count = counted(cx.coverage.unread_records, "record", "records");
         unexamined.texts.push(format!("{count} not decompressed (see --max-inflate)"));
     }
     unexamined
