@@ -18,6 +18,7 @@ mod leaks;
 mod parity;
 mod paths;
 mod pool;
+mod refusals;
 #[path = "../corpus/saving.rs"]
 mod saving;
 mod secret_owners;

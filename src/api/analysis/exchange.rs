@@ -20,8 +20,8 @@ use crate::{Message, decode_request};
 const CLIENT: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 50000);
 const BROKER: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 9092);
 
-/// Checks that a request and its response conform to the protocol: their encoding, their record batches, and that the
-/// response answers the request.
+/// Checks that a request and its response conform to the protocol: their encoding, their record batches, that the
+/// request has no value that Kafka always refuses, and that the response answers the request.
 ///
 /// Each is one frame that starts with its size. Without a response, only the request is checked. Rules that need more of
 /// a connection, such as those on sequence numbers, don't apply: capture the traffic, and use

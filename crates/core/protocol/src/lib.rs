@@ -57,8 +57,9 @@
 //! 3. [`wire`] has the nom parsers of the primitive types, such as varints and compact strings.
 //! 4. [`values`] makes plans for the keys and values of records.
 //! 5. [`dissect`] is the decoder. It walks a plan, and passes each value with its byte range to a visitor.
-//! 6. [`encode`] is the encoder.
-//! 7. [`select`] decodes only some fields, and [`answer`] uses that to compare a response with its request.
+//! 6. [`select`] decodes only some fields. With that, [`answer`] compares a response with its request, and [`refusal`]
+//!    finds the values of a request that Kafka refuses.
+//! 7. [`encode`] is the encoder.
 //! 8. [`datum`] has the meaning of a decoded key or value, as the objects and scalars of JSON. It writes them with
 //!    [`json_text`].
 //! 9. [`repair`] finds the mistake in a malformed message, by searching for a likely change after which it fits.
@@ -72,6 +73,7 @@ pub mod encode;
 pub mod json_text;
 pub mod protocol;
 pub mod record_schemas;
+pub mod refusal;
 pub mod repair;
 pub mod select;
 pub mod values;

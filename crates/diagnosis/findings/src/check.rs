@@ -53,7 +53,7 @@ pub fn check_scene(scene: Scene<'_>, thresholds: &Thresholds) -> Checked {
     judge(scene, thresholds, &[])
 }
 
-/// Leaves out the rules with these names.
+/// Leaves out the rules, and the kinds of cases, with these names.
 pub(crate) fn check_without(analysis: &Analysis<'_>, thresholds: &Thresholds, names: &[&str]) -> Checked {
     Scene::with(analysis.models(), analysis.catalog(), analysis.filter(), |scene| judge(scene, thresholds, names))
 }
@@ -72,6 +72,7 @@ fn judge(scene: Scene<'_>, thresholds: &Thresholds, names: &[&str]) -> Checked {
     };
     let applied = RULES.iter().filter(|rule| !names.contains(&rule.info.name));
     let mut cases: Vec<Case> = applied.flat_map(|rule| apply(rule, cx)).collect();
+    cases.retain(|case| case.kind.is_none_or(|kind| !names.contains(&kind)));
     own_client::drop_cases(cx, &mut cases);
     fallbacks::drop_covered(cx, &mut cases);
     let links = Causes::of(&cases, &|case| cx.cluster_of(case));

@@ -13,6 +13,7 @@ mod leaders;
 mod misfit;
 mod outline;
 mod reader;
+mod refused;
 mod shape;
 mod statements;
 mod step;
@@ -29,6 +30,7 @@ use foldhash::quality::FixedState;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{ClusterKey, Fault, RecordsOverview, Span};
 use kafkascope_protocol::protocol::{self, ApiKey, Side, json_name};
+use kafkascope_protocol::refusal::Refusal;
 pub use kafkascope_query::exchange::BatchIdentity;
 use kafkascope_traffic::conversation::AnsweredRequest;
 
@@ -123,6 +125,8 @@ pub struct Observation<'p> {
     pub(crate) leaders: Option<Arc<LeaderList>>,
     /// With [`Needs::findings`], for comparing a response with its request.
     pub(crate) outline: Option<Box<Outlined<'p>>>,
+    /// With [`Needs::findings`], a value of a request that Apache Kafka refuses.
+    pub(crate) refusal: Option<Box<Refusal>>,
     /// In wire order. Only with [`Needs::batches`] or [`Needs::findings`].
     pub batches: Vec<Batch>,
     /// With [`Needs::findings`], the rows and offsets of the records in compacted batches that a consumer gets first.
@@ -282,6 +286,11 @@ impl<'p> Observation<'p> {
     /// What it says in a negotiation, login or rebalance, if all of that is certain.
     pub(crate) fn step(&self) -> Option<&Step> {
         self.step.as_deref().filter(|_| !self.is_incomplete)
+    }
+
+    /// Whether all of its values were read as they were sent.
+    pub(crate) fn is_whole(&self) -> bool {
+        self.is_decoded && !self.is_incomplete && self.fault.is_none()
     }
 
     pub fn sender(&self) -> Client {

@@ -88,19 +88,16 @@ impl<'p> Outline<'p> {
         found
     }
 
-    /// For a request: the first entry whose subject an earlier one has too, and for which the response has an error.
-    pub fn repeated(&self, response: &Self) -> Option<u32> {
-        let is_by_id = self.is_by_id()?;
-        let keys = self.keys(is_by_id);
-        let failed = response.keys_where(&response.keys(is_by_id), |entry| entry.has_error);
-        let has_failed = |number: u32| keys.get(number as usize).is_some_and(|key| failed.contains(key));
+    /// For a request: the first entry whose subject an earlier one has too.
+    pub fn repeated(&self) -> Option<u32> {
+        let keys = self.keys(self.is_by_id()?);
         let mut seen = HashSet::default();
         for (key, number) in self.compared(&keys) {
             let entry = self.entries.get(number as usize)?;
             // Entries that are only counted all have the same key.
             let is_named = entry.key != 0 || entry.id.is_some();
             let is_subject = is_named && entry.kind.is_some_and(|kind| kind.is_last && !kind.is_optional);
-            if is_subject && !seen.insert(key) && self.outwards(number).any(|(outer, _)| has_failed(outer)) {
+            if is_subject && !seen.insert(key) {
                 return Some(number);
             }
         }

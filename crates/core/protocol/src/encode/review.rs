@@ -1,5 +1,5 @@
-//! Decodes a frame that was just encoded, and says what is wrong with it. The decoder and the rules of batches decide
-//! that, as they do for captured messages.
+//! Decodes a frame that was just encoded, and says what is wrong with it. The decoder, the table of refusals and the
+//! rules of batches decide that, as they do for captured messages.
 
 use std::collections::BTreeMap;
 
@@ -9,8 +9,10 @@ use crate::dissect::{
     fit_request, fit_response, validate,
 };
 use crate::protocol::{ApiKey, Catalog, Meaning, Side};
+use crate::refusal::Refusals;
 
-/// A warning if the message isn't sound, and one for each rule that its batches break, unless its source has no records.
+/// A warning if the message isn't sound, one if Kafka refuses a value, and one for each rule that its batches break. The
+/// last two are left out if its source has no records.
 pub(super) fn review(catalog: &Catalog, message: &EncodedMessage, has_records: bool) -> Vec<String> {
     let Some((key, version)) = message.api else { return Vec::new() };
     let fit = if message.side == Side::Request { fit_request } else { fit_response };
@@ -25,8 +27,16 @@ pub(super) fn review(catalog: &Catalog, message: &EncodedMessage, has_records: b
         warnings.push(format!("writing this {} with surplus bytes", message.label));
     }
 
+    if !has_records {
+        return warnings;
+    }
+    if let Some(plan) = layout.body.filter(|plan| plan.version == version && !soundness.verdict.is_malformed())
+        && let Some(refusal) = Refusals::of(catalog, plan).and_then(|refusals| refusals.find(&layout, &message.frame))
+    {
+        warnings.push(format!("writing an invalid {}: {refusal}", message.label));
+    }
+
     let carrier = match (key, message.side) {
-        _ if !has_records => return warnings,
         (ApiKey::PRODUCE, Side::Request) => Carrier::Produce { version, is_transactional: false },
         (ApiKey::FETCH, Side::Response) => Carrier::Fetch(version),
         (ApiKey::SHARE_FETCH, Side::Response) => Carrier::Fetch(i16::MAX),
@@ -112,7 +122,7 @@ impl<'p> Visitor<'p> for Batches<'p> {
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
         let meaning = member.field().and_then(|field| field.meaning);
         match (value, &mut self.carrier) {
-            (Value::Records(records), _) => self.check(member, records.unwrap_or_default()),
+            (Value::Records(Some(records)), _) => self.check(member, records),
             (Value::String(Some([_, ..])), Carrier::Produce { is_transactional, .. }) => {
                 *is_transactional |= meaning == Some(Meaning::Transaction);
             }

@@ -19,7 +19,7 @@ pub(super) fn examples(rule: &str) -> Option<[Vec<u8>; 2]> {
         "oversized-fetch" => [100, 1000].map(|it| fetches(&[Fetch::at(0, 10, [data(0), data(5)]).ask(LIMIT, it)])),
         "wrong-fetch-result" => [5, 4].map(|it| fetches(&[Fetch::at(it, 10, [data(0)])])),
         "broken-isolation" => [0, 1].map(|it| fetches(&[Fetch::at(0, 6, [transactional(0), marker(5, it)])])),
-        "repeated-subject" => [42, 0].map(twice),
+        "repeated-subject" => [0, 1].map(look_up),
         _ => return None,
     };
     Some(scenarios.map(|scenario| scenario.capture))
@@ -421,18 +421,18 @@ fn checks_isolation() {
     assert_eq!(found(fetches(&[ended(0).aborting(), ended(1)])), NONE);
 }
 
-/// Looks up partition 0 twice.
-fn twice(error: i64) -> Scenario {
-    let request = [("topics[0].name", text("orders")), ("topics[0].partitions[1].partitionIndex", int(0))];
-    let response = [("topics[0].name", text("orders")), ("topics[0].partitions[0].errorCode", int(error))];
+/// Looks up partition 0 and a second one, and gets `INVALID_REQUEST`.
+fn look_up(second: i64) -> Scenario {
+    let request = [("topics[0].name", text("orders")), ("topics[0].partitions[1].partitionIndex", int(second))];
+    let response = [("topics[0].name", text("orders")), ("topics[0].partitions[0].errorCode", int(42))];
     exchange("ListOffsets", 1, &request, &response)
 }
 
 #[test]
 fn names_a_subject_that_is_refused_for_occurring_twice() {
     let expected = "shop sent ListOffsets with a duplicate entry. The v1 request names partition 0 of topic orders \
-                    twice, and got INVALID_REQUEST.";
-    assert_eq!(super::summaries(&check(twice(42).capture), "repeated-subject"), [expected]);
+                    twice. In this API, Apache Kafka 4.4 then returns INVALID_REQUEST. The broker returned an error.";
+    assert_eq!(super::summaries(&check(look_up(0).capture), "repeated-subject"), [expected]);
 }
 
 #[test]
@@ -533,13 +533,9 @@ fn contradictions_cite_both_messages() {
 }
 
 #[test]
-fn another_error_doesnt_refuse_a_repeated_subject() {
+fn entries_that_are_only_counted_arent_repeated_subjects() {
     let quotas = exchange("AlterClientQuotas", 0, &[("entries[1].ops", empty())], &[("entries[1].errorCode", int(42))]);
-    let request = [("topics[0].partitions[2].partitionIndex", int(1))];
-    let response = [("topics[0].partitions[1].partitionIndex", int(1)), ("topics[0].partitions[1].errorCode", int(42))];
-    for scenario in [quotas, exchange("ListOffsets", 1, &request, &response)] {
-        assert_eq!(super::summaries(&check(scenario.capture), "repeated-subject"), NONE);
-    }
+    assert_eq!(super::summaries(&check(quotas.capture), "repeated-subject"), NONE);
 }
 
 #[test]

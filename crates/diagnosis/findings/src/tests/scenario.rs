@@ -35,9 +35,10 @@ pub(crate) fn check_with(capture: Vec<u8>, decoders: &Decoders) -> (Vec<Finding>
     })
 }
 
-/// The minimal values of a [`Scenario`] don't answer its requests, so this leaves out the rules about that.
+/// The minimal values of a [`Scenario`] don't answer its requests, and Kafka refuses some, such as an empty group id. So this
+/// leaves out the rules about that.
 pub(crate) fn check_sketch(analysis: &Analysis<'_>) -> Checked {
-    crate::check::check_without(analysis, &Thresholds::default(), &super::answers::RULES)
+    crate::check::check_without(analysis, &Thresholds::default(), &[&super::answers::RULES[..], &["value"]].concat())
 }
 
 pub(crate) fn analyze<T>(

@@ -23,6 +23,7 @@ mod login;
 mod negotiation;
 mod order;
 mod refusals;
+mod requests;
 mod rounds;
 mod sent_records;
 mod sentences;
@@ -253,8 +254,8 @@ impl Violations {
         let mut errors = response.into_iter().flat_map(|response| response.rows_with(Field::Error));
         let has_failed = errors.any(|(_, error)| !matches!(error.int(), MEMBER_ID_REQUIRED | REBALANCE_IN_PROGRESS));
         for row in self.requests.remove(&request.index).unwrap_or_default() {
-            let refusals = self.all.key(row).map(|(rule, ..)| rule.refusals()).unwrap_or_default();
-            let is_refused = response.is_some_and(|response| response.error_among(refusals).is_some());
+            let rule = self.all.key(row).map(|(rule, ..)| rule);
+            let is_refused = rule.zip(response).is_some_and(|(rule, response)| rule.is_refused_by(response));
             let violation = self.all.at(row);
             match exchange.outcome {
                 Outcome::Answered if is_refused => violation.rejected += 1,

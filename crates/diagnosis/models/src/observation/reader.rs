@@ -8,6 +8,7 @@ use kafkascope_protocol::dissect::{
     Validator, Value, Visitor, dissect, topic_name, uuid_text,
 };
 use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Meaning, Plan, Side};
+use kafkascope_protocol::refusal::Refusals;
 use kafkascope_protocol::repair::{Repair, Repairer, is_suspect};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection};
 use kafkascope_protocol::wire::batch::{batch_header, control_type, message_header};
@@ -20,6 +21,7 @@ use kafkascope_traffic::conversation::{Envelope, Message};
 use super::enclosed::{self, Found};
 use super::fields::{FIELDS, command};
 use super::leaders::{LeaderReader, Validity};
+use super::refused;
 use super::step::{Framing, Step};
 use super::symbols::{Tag, UNNAMED};
 use super::validated::{Examined, RecordsField, Validated};
@@ -95,6 +97,7 @@ struct Recipe<'p> {
     validity: Option<Validity>,
     has_statements: bool,
     command: Option<EventType>,
+    refusals: Option<Refusals<'p>>,
 }
 
 /// Reads observations on one thread.
@@ -258,6 +261,7 @@ impl<'p> ObservationReader<'p> {
             has_corrupt_batch: false,
             leaders: None,
             outline: None,
+            refusal: None,
             fields: 0,
             answers: message.request,
             fault: None,
@@ -298,12 +302,13 @@ impl<'p> ObservationReader<'p> {
         };
         match message.layout.body {
             Some(plan) => {
-                let Recipe { selection, validity, has_statements, command } =
+                let Recipe { selection, validity, has_statements, command, refusals } =
                     self.selections.get_or_insert_with(plan, || Recipe {
                         selection: select(plan, message.side(), self.needs),
                         validity: Validity::of(plan).filter(|_| self.needs.leaders),
                         has_statements: statements::are_in(plan),
                         command: command(&plan.name).filter(|_| self.needs.findings),
+                        refusals: if needs.findings { Refusals::of(catalog, plan) } else { None },
                     });
                 let outcome = selection.read((&message.layout, message.frame), u64::MAX, &mut collector);
                 collector.observation.is_suspect |= outcome.trailing > 0;
@@ -321,6 +326,9 @@ impl<'p> ObservationReader<'p> {
                 }
                 if self.needs.findings {
                     collector.observation.outline = outline::read(&mut self.outliner, message, collector.observation);
+                }
+                if let Some(refusals) = refusals {
+                    collector.observation.refusal = refused::read(refusals, message, collector.observation);
                 }
                 if let Some(kind) = *command {
                     let summarizer = self.summarizer.get_or_insert_with(|| Box::new(Summarizer::new(self.catalog)));

@@ -1,4 +1,4 @@
-//! `malformed-request`: a client sends requests that don't match Kafka's message definitions.
+//! `malformed-request`: a client sends requests that don't match Kafka's message definitions, or have values that it refuses.
 
 use kafkascope_models::figure::{Figures, Filled};
 use kafkascope_models::model::{First, Harm, Malformed};
@@ -27,6 +27,12 @@ figures! {
 }
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    for broken in violation::of_finding(cx, cx.rule) {
+        // Only refused values come with their figures.
+        if let Some(figures) = &broken.violation.figures {
+            violation::add(cx, cases, broken, figures.clone());
+        }
+    }
     for (broken, malformed) in malformed_messages(cx, cx.rule) {
         let violation = broken.violation;
         let mistake = malformed.mistake.clone();
@@ -97,7 +103,7 @@ mod tests {
     use kafkascope_protocol::protocol::{ApiKey, Side};
     use kafkascope_query::codes::MEMBER_ID_REQUIRED;
 
-    use crate::tests::{Link, Scenario, int, summaries, text};
+    use crate::tests::{Link, Scenario, check, int, summaries, text};
     use crate::{Finding, Severity};
 
     fn join(subscription: &[u8], error: i64) -> Vec<Finding> {
@@ -143,6 +149,18 @@ mod tests {
         scenario.close(link, Side::Response);
         let found = summaries(&scenario.findings(), "malformed-request");
         assert!(found[0].starts_with("audit-1 sent 2 malformed JoinGroup v5 requests. In the first case"), "{found:?}");
+    }
+
+    #[test]
+    fn cites_the_bytes_of_a_refused_value() {
+        let mut scenario = Scenario::new();
+        let request = [("acks", int(1)), ("topicData[0].partitionData[1].records", Datum::Records(None))];
+        scenario.request(Link("shop", 1, 1), ApiKey::PRODUCE, 3, &request);
+        let findings = check(scenario.capture);
+        let finding = findings.iter().find(|finding| finding.kind == Some("value")).unwrap();
+        let field = finding.evidence[0].field.as_ref().unwrap();
+        // 18 bytes of size and header, 18 until the partitions, 69 for the first one, and the index.
+        assert_eq!((&*field.path, field.offset, field.length), ("topicData[0].partitionData[1].records", 109, 4));
     }
 
     #[test]

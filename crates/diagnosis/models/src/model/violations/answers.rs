@@ -67,13 +67,7 @@ pub(super) fn whole<'e, 'p>(
     exchange: &'e Exchange<Observation<'p>>,
     names: &Symbols,
 ) -> Option<(&'e Observation<'p>, &'e Observation<'p>)> {
-    let is_whole = |message: &&Observation<'_>| {
-        message.is_decoded
-            && !message.is_incomplete
-            && message.fault.is_none()
-            && !message.is_limited()
-            && !names.has_overflowed
-    };
+    let is_whole = |message: &&Observation<'_>| message.is_whole() && !message.is_limited() && !names.has_overflowed;
     exchange.request().filter(is_whole).zip(exchange.response().filter(is_whole))
 }
 

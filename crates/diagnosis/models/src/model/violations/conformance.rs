@@ -3,7 +3,6 @@
 use kafkascope_query::exchange::Exchange;
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
 
-use super::Violations;
 use super::answers::Answers;
 use super::append::Known;
 use super::appends::Appends;
@@ -11,6 +10,7 @@ use super::batches::Corrupt;
 use super::commits::{AcknowledgedCommits, Expiry};
 use super::encoding::{MemberData, add_malformed};
 use super::sessions::Sessions;
+use super::{Violations, requests};
 use crate::model::{Nodes, Partitions, Subject};
 use crate::observation::{Observation, Symbol, Symbols};
 
@@ -47,6 +47,7 @@ impl Conformance {
         if message.is_request() && !message.framing.is_placeholder {
             self.violations.request(message);
             self.member_data.request(message);
+            requests::check(message, &mut self.violations);
         }
     }
 

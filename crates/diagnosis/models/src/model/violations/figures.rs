@@ -19,6 +19,7 @@ pub fn violation_layouts(finding: &str) -> Vec<Layout> {
         "invalid-batch" => invalid_batch::layouts(),
         "invalid-response-value" => invalid_response_value::layouts(),
         "lost-framing" => lost_framing::layouts(),
+        "malformed-request" => malformed_request::layouts(),
         "mismatched-response" => mismatched_response::layouts(),
         "oversized-fetch" => oversized_fetch::layouts(),
         "refused-valid-batch" => refused_valid_batch::layouts(),
@@ -352,6 +353,19 @@ pub(super) mod lost_framing {
     }
 }
 
+pub(super) mod malformed_request {
+    crate::figures! {
+        /// A well-formed request has a value that Kafka refuses.
+        #[fills("Summary: value")]
+        pub(crate) struct RefusedValue {
+            pub field: String,
+            pub statement: String,
+            pub codes: Option<String>,
+            pub consequence: String,
+        }
+    }
+}
+
 pub(super) mod mismatched_response {
     crate::figures! {
         /// A subject of the request has no result.
@@ -430,6 +444,8 @@ pub(super) mod repeated_subject {
         #[fills("Summary")]
         pub(crate) struct NamedTwice {
             pub subject: String,
+            /// What Kafka does, as in `returns INVALID_REQUEST`.
+            pub outcome: String,
         }
     }
 }

@@ -31,8 +31,8 @@ const fn rule(variant: &'static str, harm: Harm) -> Rule {
 const UNADVERTISED: Rule = rule("", Harm::IfRefused);
 const NOT_REPEATED: Rule = rule("retry", Harm::Known);
 const NOT_LOWERED: Rule = rule("same", Harm::Known);
-const SOFTWARE: Rule = rule("software", Harm::IfRefused);
-const TARGET: Rule = rule("target", Harm::IfRefused);
+const SOFTWARE: Rule = rule("software", Harm::Known);
+const TARGET: Rule = rule("target", Harm::Known);
 const RANGE: Rule = rule("range", Harm::IfRefused);
 /// Clients still find the versions that both sides have.
 const NEGATIVE: Rule = rule("range", Harm::None);

@@ -8,11 +8,21 @@ use kafkascope_query::codes::{
     UNSUPPORTED_VERSION,
 };
 
+use super::requests::{TWICE, VALUE};
 use super::{Harm, Rule};
+use crate::observation::Observation;
 
 impl Rule {
+    pub(super) fn is_refused_by(self, response: &Observation<'_>) -> bool {
+        // Kafka has dozens of errors for these, and no such request can succeed.
+        if (self.finding, self.variant) == (VALUE.finding, VALUE.variant) || self == TWICE {
+            return response.has_failure();
+        }
+        response.error_among(self.refusals()).is_some()
+    }
+
     /// An exception that has no code of its own becomes `UNKNOWN_SERVER_ERROR` (`Errors.forException`).
-    pub(super) fn refusals(self) -> &'static [i64] {
+    fn refusals(self) -> &'static [i64] {
         match (self.finding, self.variant) {
             ("malformed-request", _) if self.harm == Harm::None => &[INVALID_REQUEST],
             ("malformed-request", _) => {

@@ -3,12 +3,10 @@
 use kafkascope_protocol::answer::{Difference, differences};
 use kafkascope_protocol::dissect::uuid_text;
 use kafkascope_protocol::protocol::ApiKey;
-use kafkascope_query::codes::INVALID_REQUEST;
 
 use super::{cited, harmful_if, is_incremental_fetch};
 use crate::model::Citation;
 use crate::model::violations::figures::mismatched_response::{Foreign, Missing, Repeated, Replaced};
-use crate::model::violations::figures::repeated_subject::NamedTwice;
 use crate::model::violations::{Harm, Rule, Violation, Violations};
 use crate::observation::{Fact, Field, Observation, Symbol, Symbols};
 
@@ -16,7 +14,6 @@ const MISSING: Rule = Rule { finding: "mismatched-response", variant: "", harm: 
 const REPLACED: Rule = Rule { variant: "replaced", ..MISSING };
 const FOREIGN: Rule = Rule { variant: "foreign", harm: Harm::IfRefused, ..MISSING };
 const REPEATED: Rule = Rule { variant: "repeated", ..FOREIGN };
-const TWICE: Rule = Rule { finding: "repeated-subject", variant: "", harm: Harm::Known };
 
 /// The APIs in which Java or librdkafka refuse a response with surplus results.
 const STRICT: &[ApiKey] = &[
@@ -94,14 +91,6 @@ pub(super) fn compare_outlines(request: &Observation<'_>, response: &Observation
     let Some(answer) = &response.outline else { return };
     let asked = &question.outline;
     let answered = &answer.outline;
-    if response.error_among(&[INVALID_REQUEST]).is_some()
-        && let Some(entry) = asked.repeated(answered)
-    {
-        let violation = violations.add_with(TWICE, request, || asked.cite(entry, asked).map(cited));
-        violation
-            .describe(NamedTwice { subject: asked.subject(entry, &question.topics) })
-            .contradicts(Citation::of(response));
-    }
     let Some(mismatch) = Mismatch::of(&answered.compare(asked)) else { return };
     let is_noticed = if mismatch.missing.is_some() {
         // A member that leaves needs no result. Administrators name static members, and look up their results.
