@@ -41,7 +41,8 @@ fn add_value(request: &Observation<'_>, refusal: &Refusal, violations: &mut Viol
     });
 }
 
-/// What Apache Kafka 4.4 does about a subject that occurs twice. Other APIs accept that.
+/// What Apache Kafka 4.4 does about a subject that occurs twice. Other APIs accept that, but for those of SCRAM
+/// credentials, in which Kafka's own client leaves the repetition for the broker to judge.
 fn outcome_of_repetition(request: &Observation<'_>) -> Option<&'static str> {
     match request.key? {
         ApiKey::LIST_OFFSETS if request.version > 0 => Some("returns INVALID_REQUEST"),
@@ -49,8 +50,6 @@ fn outcome_of_repetition(request: &Observation<'_>) -> Option<&'static str> {
         ApiKey(19 | 20 | 37 | 44) => Some("returns INVALID_REQUEST"),
         // AlterConfigs
         ApiKey(33) => Some("throws an exception and never answers"),
-        // DescribeUserScramCredentials and AlterUserScramCredentials
-        ApiKey(50 | 51) => Some("returns DUPLICATE_RESOURCE"),
         _ => None,
     }
 }
