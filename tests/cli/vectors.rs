@@ -150,7 +150,9 @@ fn batches_are_valid_and_suit_their_version() {
     let lacks_record = |vector: &&Value| {
         ["minimal", "edges", "null_values", "empty_values"].contains(&vector["_instance"].as_str().unwrap())
     };
-    let lines: Vec<String> = vectors.iter().filter(|vector| !lacks_record(vector)).map(Value::to_string).collect();
+    let has_unknown_acks = |vector: &&Value| vector["api"] == "Produce" && vector["_instance"] == "unknown_codes";
+    let valid = vectors.iter().filter(|vector| !lacks_record(vector) && !has_unknown_acks(vector));
+    let lines: Vec<String> = valid.map(Value::to_string).collect();
     kafkascope(&["encode"]).write_stdin(lines.join("\n")).assert().success().stderr("");
 }
 

@@ -171,7 +171,7 @@ fn compare_edits() {
     let failure = json!({ "body": { "errorCode": "REBALANCE_IN_PROGRESS" } });
     let records = json!([{ "value": "v" }]);
     let frames = [
-        (Side::Request, minimal_request("Heartbeat", 4).unwrap()),
+        (Side::Request, encode_request("Heartbeat", 4, &json!({ "body": { "groupId": "g" } })).unwrap()),
         (Side::Response, encode_response("Heartbeat", 4, &failure).unwrap()),
         (Side::Request, produce(&records, 9)),
         (Side::Request, produce(&json!({ "compression": "lz4", "records": records }), 9)),

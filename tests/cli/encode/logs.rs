@@ -90,7 +90,7 @@ fn says_when_it_makes_up_a_time() {
     assert!(encoding_notes(&(log(&[heartbeat(1)]) + &without_time)).contains("line 2: found no time"));
     assert!(encoding_notes(&format!("12:00:01.500 {without_time}")).contains("found no date"));
 
-    let request = json!({ "api": "Heartbeat", "apiVersion": 0, "type": "request" });
+    let request = json!({ "api": "ListGroups", "apiVersion": 0, "type": "request" });
     let mut with_time = request.clone();
     with_time["time"] = TIME.into();
     assert!(encoding_notes(&format!("{with_time}\n{request}")).starts_with("line 2: only some messages have a time"));

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{assert_refused, exported, raw, request, reread, stderr};
 
 fn join(protocol: &Value) -> Value {
-    request("JoinGroup", 0, &json!({ "protocolType": "consumer", "protocols": [protocol] }))
+    request("JoinGroup", 0, &json!({ "groupId": "g", "protocolType": "consumer", "protocols": [protocol] }))
 }
 
 #[test]

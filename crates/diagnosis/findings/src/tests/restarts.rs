@@ -110,7 +110,7 @@ fn a_broker_that_leads_again_after_its_restart_has_not_crashed() {
 #[test]
 fn an_outage_of_unknown_kind_is_a_quiet_note() {
     let mut scenario = Scenario::new();
-    scenario.exchange(OLD, ApiKey::API_VERSIONS, 3, &[], &[]);
+    scenario.exchange(OLD, ApiKey::API_VERSIONS, 2, &[], &[]);
     scenario.close(OLD, Side::Response);
     retry(&mut scenario, 20, |_| {});
     let findings = scenario.findings();
