@@ -79,6 +79,7 @@ fn message(kind: Kind) -> (Vec<u8>, Message<'static, 'static>) {
         frame: &[],
         packets: &[1, 2, 3],
         chunks: &[],
+        unmasked: None,
         topics: &TOPICS,
         names: &NAMES,
     };

@@ -13,6 +13,7 @@ use kafkascope::output::tree_formatter::TreeFormatter;
 use kafkascope::output::tree_json::write_subtree;
 use kafkascope::output::tree_text::{TreeOptions, write_tree};
 use kafkascope::protocol::{Catalog, Plan, Side};
+use kafkascope_protocol::dissect::{KnownSecrets, embedded_passwords};
 
 use super::{check_json, check_text, route};
 
@@ -64,6 +65,19 @@ pub fn run(data: &[u8]) {
         route::check(&selection, (flags & 32 == 0).then_some(catalog), &fit.layout, bytes);
     }
     check(catalog, &Way::Message(fit.layout), bytes);
+    check_echoes(catalog, &fit.layout, bytes);
+}
+
+/// Takes the end of the input for the password of its connection. Masking that keeps the length, and whether the message fits.
+fn check_echoes<'p>(catalog: &'p Catalog, layout: &MessageLayout<'p>, bytes: &[u8]) {
+    assert!(embedded_passwords(bytes).into_iter().all(|password| bytes.get(password).is_some()));
+    let token =
+        MessageLayout { body: catalog.plan("SaslToken", 0), has_size: false, ..MessageLayout::unknown(Side::Request) };
+    let mut secrets = KnownSecrets::default();
+    secrets.conceal(catalog, &token, &bytes[bytes.len().saturating_sub(16)..]);
+    let Some(masked) = secrets.conceal(catalog, layout, bytes) else { return };
+    let fits = |frame| dissect::<dyn Visitor<'p>>(layout, frame, &mut NullVisitor).is_exact();
+    assert_eq!((masked.len(), fits(&masked)), (bytes.len(), fits(bytes)));
 }
 
 /// Checks that flaws cite bytes of the input. Random bytes never have the right checksum, so they also get one.

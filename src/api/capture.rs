@@ -290,7 +290,9 @@ impl CapturedMessage {
             forwarded: message.is_forwarded(),
             lacks_records: message.lacks_records(),
             decoded: Message {
-                frame: message.frame.to_vec(),
+                // The caller can still ask for secrets.
+                frame: message.as_sent().frame.to_vec(),
+                without_echoes: message.unmasked.map(|_| message.frame.to_vec()),
                 layout,
                 api_key: message.key(),
                 version: message.version(),

@@ -218,7 +218,8 @@ impl<'m> Fields<'m> {
     /// # Ok::<_, kafkascope::Error>(())
     /// ```
     pub fn content(&self, field: &Field) -> Option<&[u8]> {
-        self.buffer(field.buffer)?.get(field.content_range.clone()?)
+        let buffer = if field.buffer == 0 { self.message.readable() } else { self.buffer(field.buffer)? };
+        buffer.get(field.content_range.clone()?)
     }
 
     /// Moves on to the next node, and returns its index.
@@ -249,7 +250,7 @@ impl<'m> Fields<'m> {
         let (node, inside) = self.tree.subtree(index).split_first()?;
         let (whole, _) = place(node.span);
         let start = match (node.kind, inside.first().map(|first| (first.kind, first.span))) {
-            (NodeKind::Value(_), _) => match self.tree.value(&self.message.frame, node)? {
+            (NodeKind::Value(_), _) => match self.tree.value(self.message.readable(), node)? {
                 dissect::Value::String(bytes) | dissect::Value::Bytes(bytes) | dissect::Value::Records(bytes) => {
                     whole.end - bytes?.len()
                 }
@@ -289,7 +290,7 @@ impl<'m> Fields<'m> {
 
     /// Whether a node is a key or value whose schema isn't a struct.
     fn is_bare(&self, index: usize) -> bool {
-        let root = self.tree.schema_value(&self.message.frame, index).and_then(|value| value.root());
+        let root = self.tree.schema_value(self.message.readable(), index).and_then(|value| value.root());
         root.is_some_and(|root| root.form == kafkascope_protocol::protocol::Form::Bare)
     }
 
@@ -302,7 +303,7 @@ impl<'m> Fields<'m> {
         };
         match node.kind {
             NodeKind::Value(member) => {
-                self.tree.value(&self.message.frame, node).map(|value| Value::new(member.ty(), value))
+                self.tree.value(self.message.readable(), node).map(|value| Value::new(member.ty(), value))
             }
             NodeKind::Null(_) | NodeKind::Scope(Scope::Array(_, _, None)) => Some(Value::Null),
             NodeKind::Scope(Scope::Array(_, _, Some(count))) => Some(Value::Array(count as usize)),

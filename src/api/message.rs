@@ -3,14 +3,14 @@
 use std::fmt;
 
 use kafkascope_protocol::dissect::{
-    Circumstances, ClientId, DecodeOptions, FaultSummary, LayoutMatch, Marks, MessageLayout, RequestHead,
+    Circumstances, ClientId, DecodeOptions, FaultSummary, KnownSecrets, LayoutMatch, Marks, MessageLayout, RequestHead,
     SecretEvidence, TopicNames, Tree, dissect, fit_request, fit_response, masked_end,
 };
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::repair::{Diagnosis, Repairer};
 use kafkascope_protocol::wire;
 use kafkascope_render::json::{JsonWriter, close_bracket, marks};
-use kafkascope_render::tree_formatter::{TreeFormatter, WITHHELD_NOTE, layout_title};
+use kafkascope_render::tree_formatter::{TreeFormatter, layout_title};
 use kafkascope_render::tree_text::{TreeOptions, write_tree};
 use kafkascope_traffic::conversation::{names_metadata_log, request_context};
 
@@ -28,6 +28,8 @@ use super::{Api, Error, Fault, Field, Fields, RecordSchemas, SCHEMAS};
 #[derive(Clone)]
 pub struct Message {
     pub(super) frame: Vec<u8>,
+    /// The frame without the secrets that its error messages repeat, if it has any and they aren't shown.
+    pub(super) without_echoes: Option<Vec<u8>>,
     pub(super) layout: MessageLayout<'static>,
     pub(super) api_key: Option<ApiKey>,
     pub(super) version: Option<i16>,
@@ -129,6 +131,7 @@ fn message(frame: &[u8], key: ApiKey, version: i16, found: LayoutMatch<'static>)
     let masked = masked_end(&SCHEMAS, &found.layout, frame).map_or(0, |start| frame.len() - start);
     Ok(Message {
         frame: frame.to_vec(),
+        without_echoes: None,
         layout: MessageLayout { truncated: masked as u32, ..found.layout },
         api_key: Some(key),
         version: Some(version),
@@ -207,8 +210,9 @@ impl Message {
     /// Includes passwords, tokens and other secrets in everything that is derived from the message.
     #[must_use]
     pub fn show_secrets(self) -> Self {
+        let layout = MessageLayout { marks: self.layout.marks.without(Marks::MASKED_ECHO), ..self.layout };
         // The caller has asked for them.
-        Self { show_secrets: true, ..self }
+        Self { show_secrets: true, layout, without_echoes: None, ..self }
     }
 
     /// Decodes the keys and values of records with these schemas. Their fields follow the `key` or `value` in
@@ -218,7 +222,7 @@ impl Message {
         Self { schemas: Some(schemas.clone()), ..self }
     }
 
-    /// Decodes the response to this request.
+    /// Decodes the response to this request. If its error messages repeat a secret of the request, they have asterisks there.
     ///
     /// ```
     /// # let bytes = kafkascope::minimal_request("Metadata", 12)?;
@@ -240,9 +244,12 @@ impl Message {
         let reads_log = is_fetch && names_metadata_log(&SCHEMAS, &self.layout, self.frame());
         let marks = response.layout.marks.with(Marks::METADATA_LOG, reads_log);
         let layout = MessageLayout { context: self.layout.context, marks, ..response.layout };
+        let without_echoes = self.mask_echoes_in(&layout, response.readable());
+        let layout = MessageLayout { marks: marks.with(Marks::MASKED_ECHO, without_echoes.is_some()), ..layout };
         let (client_id, topics) = (self.client_id.clone(), self.topics.clone());
         Ok(Self {
             layout,
+            without_echoes,
             client_id,
             topics,
             show_secrets: self.show_secrets,
@@ -342,7 +349,7 @@ impl Message {
         let mut json = vec![b'{'];
         let mut writer = JsonWriter::new(self.decoding(), &mut json);
         dissect(&self.layout, self.readable(), &mut writer);
-        writer.note_withheld_bytes(WITHHELD_NOTE);
+        writer.note_withheld_bytes(self.layout.marks);
         writer.note_precision();
         let faults = writer.into_faults();
         marks::write_assumptions(&mut json, self.assumed_version, self.is_guessed);
@@ -358,9 +365,19 @@ impl Message {
         serde_json::from_slice(&json).unwrap_or_default()
     }
 
-    /// The frame without the bytes that a slice has masked.
+    /// The frame as it may be shown, without the bytes that a slice has masked.
     pub(super) fn readable(&self) -> &[u8] {
-        self.frame.get(..self.frame.len() - self.masked).unwrap_or_default()
+        self.without_echoes.as_ref().unwrap_or(&self.frame).get(..self.frame.len() - self.masked).unwrap_or_default()
+    }
+
+    /// A masked copy of a response that repeats a secret of this request.
+    fn mask_echoes_in(&self, layout: &MessageLayout<'static>, response: &[u8]) -> Option<Vec<u8>> {
+        if self.show_secrets {
+            return None;
+        }
+        let mut secrets = KnownSecrets::default();
+        secrets.conceal(&SCHEMAS, &self.layout, self.readable());
+        secrets.conceal(&SCHEMAS, layout, response)
     }
 
     fn diagnose(&self) -> Option<Diagnosis> {

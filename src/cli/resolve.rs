@@ -136,7 +136,11 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
         files,
         follow: capture.follow,
         jobs: kafkascope_os::process::jobs(capture.jobs),
-        conversation: capture.conversation(),
+        conversation: kafkascope_traffic::conversation::Options {
+            // As for `decoding` below.
+            show_secrets: line.common.show_secrets,
+            ..capture.conversation()
+        },
         has_host_names: capture.names,
         key_logs: capture.keylog.clone(),
         topics: topics::sources(line, terminal)?,

@@ -17,7 +17,7 @@ use kafkascope::protocol::{Catalog, Side};
 use kafkascope::repair::Repairer;
 use kafkascope_query::filter::FIELDS;
 use kafkascope_testing::capture::pcapng;
-use kafkascope_testing::twins::{self, requests, responses};
+use kafkascope_testing::twins::{self, echoes, requests, responses};
 use kafkascope_testing::{project_path, read, report};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -175,7 +175,9 @@ impl Inputs {
             fs::copy(draft, folder.path().join(SCHEMAS)).unwrap();
             fs::copy(project_path("tests/data/values/registry.json"), folder.path().join(REGISTRY)).unwrap();
             let mut pasted = String::new();
-            for byte in pasted_responses.iter().flat_map(|twins| &twins.frames[twin]) {
+            let echo = echoes::connections(twins::SECRETS[twin]).swap_remove(0);
+            let responses = pasted_responses.iter().map(|twins| &twins.frames[twin]);
+            for byte in responses.chain(echo.iter().map(|(_, frame)| frame)).flatten() {
                 write!(pasted, "{byte:02x}").unwrap();
             }
             fs::write(folder.path().join("twin.hex"), pasted).unwrap();
@@ -219,7 +221,9 @@ impl Inputs {
             // Messages name their connections, which are numbered from 1.
             let numbers =
                 differences.split("\"connection\":").skip(1).filter_map(|rest| rest.split(',').next()?.parse().ok());
-            let cases: BTreeSet<_> = numbers.map(|number: usize| &self.descriptions[number - 1]).collect();
+            let cases: BTreeSet<_> = numbers
+                .map(|number: usize| self.descriptions.get(number - 1).map_or("an echo", String::as_str))
+                .collect();
             problems.push(format!("{line}:\n{differences}\n{cases:#?}"));
         }
         true
@@ -424,7 +428,7 @@ fn twins_have_the_same_explanation() {
 #[test]
 fn pasted_parts_of_the_metadata_log_have_no_password() {
     let explained = |bytes: &[u8], options: &[&str]| {
-        let digits = bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat();
+        let digits = hex_digits(bytes);
         crate::stdout(&[&["explain", "--format", "json", &digits], options].concat())
     };
     let batches = twins::SECRETS.map(responses::metadata_batch);
@@ -445,35 +449,93 @@ fn pasted_parts_of_the_metadata_log_have_no_password() {
     }
 }
 
-/// Its claims are shown, so it has no twin. But with their bytes, the token could be used as it is.
+/// Equal outputs could also be those without any error message.
 #[test]
-fn no_output_has_the_bytes_of_an_unsigned_jwt() {
-    const CLAIMS: &str = "eyJzdWIiOiJhbGljZSJ9";
-    let token = format!("n,,\x01auth=Bearer eyJhbGciOiJub25lIn0.{CLAIMS}.\x01\x01");
-    let login = [
-        (Side::Request, crate::frame(&[b"\0\x11\0\x01\0\0\0\x01\0\x03app\0\x0bOAUTHBEARER"])),
-        (Side::Response, crate::frame(&[b"\0\0\0\x01\0\0\0\0\0\0"])),
-        (Side::Request, crate::frame(&[b"\0\x24\0\0\0\0\0\x02\0\x03app", &crate::frame(&[token.as_bytes()])])),
-    ];
-    let capture = pcapng(&login, &[]);
-    let output = |arguments: &[&str]| {
-        let output = crate::kafkascope(arguments).arg("-").write_stdin(capture.clone()).output().unwrap();
-        String::from_utf8(output.stdout).unwrap()
-    };
-    let fields = output(&["export", "--table", "fields"]);
-    let claims: Value = serde_json::from_str(fields.lines().find(|row| row.contains(".claims")).unwrap()).unwrap();
-    assert_eq!(
-        json!([claims["hex"], claims["value"], claims["label"]]),
-        json!([null, r#"{"sub":"alice"}"#, "withheld"])
-    );
-    assert!(output(&["show"]).contains(r#"Claims json = {"sub":"alice"}"#));
-    // Only the claims have a "z", which is 7a in hex.
-    for (arguments, shown) in [
-        (["show", "--format", "dump"], " 7a "),
-        (["show", "--packet", "5"], " 7a "),
-        (["list", "-f", "frame contains zdW"], "SaslAuthenticate"),
-    ] {
-        assert!(!output(&arguments).contains(shown), "{arguments:?}");
-        assert!(output(&[&arguments[..], &["--show-secrets"]].concat()).contains(shown), "{arguments:?}");
+fn only_the_copy_of_a_secret_is_masked_in_an_error_message() {
+    let secret = twins::SECRETS[0];
+    for (number, frames) in echoes::connections(secret).iter().enumerate() {
+        let hex: Vec<String> = frames.iter().map(|(_, frame)| hex_digits(frame)).collect();
+        for (command, input) in [("show", pcapng(frames, &[])), ("explain", hex.concat().into_bytes())] {
+            let output = |options: &[&str]| {
+                let arguments = [&[command, "-r", "-"], options].concat();
+                let output = crate::kafkascope(&arguments).write_stdin(input.clone()).output().unwrap();
+                let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+                assert!(!options.is_empty() || !text.contains(secret), "{command} {number}: {text}");
+                let messages = text.lines().filter(|line| line.contains(echoes::LEAD));
+                (messages.collect::<String>(), text.contains("a repeated secret is masked"))
+            };
+            let (masked, is_marked) = output(&[]);
+            // Pasted bytes have no mechanism, so a token with an error is withheld whole.
+            if command == "explain" && frames[0].1.ends_with(b"OAUTHBEARER") {
+                continue;
+            }
+            assert!(masked.contains(&"*".repeat(secret.len())) && is_marked, "{command} {number}: {masked}");
+            let (shown, is_marked) = output(&["--show-secrets"]);
+            assert!(!shown.is_empty() && !shown.contains('*') && !is_marked, "{command} {number}: {shown}");
+        }
     }
+}
+
+#[test]
+fn filters_only_find_a_repeated_secret_if_secrets_are_shown() {
+    let capture = pcapng(&echoes::connections(twins::SECRETS[0])[0], &[]);
+    let start = &twins::SECRETS[0][..3];
+    for field in ["errorMessage contains", "frame contains", "tcp.payload matches", ""] {
+        let count = |text: &str, options: &[&str]| {
+            let filter = format!("response and {field} \"{text}\"");
+            let arguments = [&["export", "-q", "-f", &filter, "-"], options].concat();
+            crate::json_lines(crate::kafkascope(&arguments).write_stdin(capture.clone()).output().unwrap().stdout).len()
+        };
+        assert_eq!(
+            [count(echoes::LEAD, &[]), count(start, &[]), count(start, &["--show-secrets"])],
+            [1, 0, 1],
+            "{field}"
+        );
+    }
+}
+
+#[test]
+fn the_library_masks_a_repeated_secret_until_it_is_asked_for() {
+    let secret = twins::SECRETS[0];
+    let frames = echoes::connections(secret).swap_remove(0);
+    let folder = TempDir::new().unwrap();
+    let path = folder.path().join(CAPTURE);
+    fs::write(&path, pcapng(&frames, &[])).unwrap();
+    let captured = kafkascope::Capture::open(&path).unwrap().last().unwrap().unwrap().decoded;
+    let paired = kafkascope::decode_request(&frames[2].1).unwrap().decode_response(&frames[3].1).unwrap();
+    for response in [captured, paired] {
+        let outputs = |message: &kafkascope::Message| {
+            let field = message.field("errorMessage").unwrap();
+            let content = String::from_utf8(message.content(&field).unwrap()).unwrap();
+            [message.to_string(), message.to_json().to_string(), field.value.to_string(), content]
+        };
+        assert!(outputs(&response).iter().all(|text| text.contains("cannot accept '********************', sorry")));
+        assert!(response.to_json()["_withheld"].is_string());
+        assert_eq!(response.frame(), frames[3].1);
+        assert!(outputs(&response.show_secrets()).iter().all(|text| text.contains(secret)));
+    }
+}
+
+/// Whoever has its claims can use it.
+#[test]
+fn no_output_has_the_claims_of_an_unsigned_jwt() {
+    let [one, other] = ["eyJzdWIiOiJhbGljZSJ9", "eyJzdWIiOiJib2JieSJ9"].map(|claims| {
+        let token = format!("n,,\x01auth=Bearer eyJhbGciOiJub25lIn0.{claims}.\x01\x01");
+        let login = [
+            (Side::Request, crate::frame(&[b"\0\x11\0\x01\0\0\0\x01\0\x03app\0\x0bOAUTHBEARER"])),
+            (Side::Response, crate::frame(&[b"\0\0\0\x01\0\0\0\0\0\0"])),
+            (Side::Request, crate::frame(&[b"\0\x24\0\0\0\0\0\x02\0\x03app", &crate::frame(&[token.as_bytes()])])),
+        ];
+        pcapng(&login, &[])
+    });
+    for line in ["list", "export", "export --table fields", "show", "show --format dump", "show --packet 5", "slice"] {
+        let arguments: Vec<&str> = line.split(' ').chain(["-"]).collect();
+        assert_eq!(crate::piped(&arguments, one.clone()), crate::piped(&arguments, other.clone()), "{line}");
+    }
+    let shown = String::from_utf8(crate::piped(&["show", "--show-secrets", "-"], one)).unwrap();
+    assert!(shown.contains(r#"Claims json = {"sub":"alice"}"#), "{shown}");
+}
+
+fn hex_digits(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat()
 }

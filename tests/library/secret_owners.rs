@@ -8,12 +8,14 @@ use std::sync::LazyLock;
 use kafkascope_testing::project_path;
 use regex::Regex;
 
-const OWNERS: [&str; 21] = [
+const OWNERS: [&str; 26] = [
     // The user asks for secrets, or has typed the bytes.
     "src/cli/resolve.rs",
     "src/api/message.rs",
     "crates/dissector/inspect/src/change.rs",
     "crates/core/render/src/json_import.rs",
+    "crates/dissector/formats/src/slice.rs",
+    "src/api/capture.rs",
     // The secrets are made up.
     "crates/dissector/pages/src/test_vectors.rs",
     // The policy itself.
@@ -31,6 +33,10 @@ const OWNERS: [&str; 21] = [
     "crates/core/traffic/src/conversation/context.rs",
     "crates/core/traffic/src/conversation/detect.rs",
     "crates/core/traffic/src/conversation/topics.rs",
+    // They compare a frame with other bytes.
+    "crates/core/traffic/src/conversation/legs/evidence.rs",
+    "crates/dissector/formats/src/slice/packets/patches.rs",
+    "crates/dissector/index/src/packets/visible.rs",
     // It logs in to a broker.
     "crates/app/proxy/src/topic_names/connection.rs",
     // They pass on bytes as they are.
@@ -50,7 +56,7 @@ fn sources(folder: &Path) -> Vec<PathBuf> {
 fn asks_for_secrets(line: &str) -> bool {
     static COMPARISON: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"[=!]= SecretAccess::\w+").unwrap());
     static REQUEST: LazyLock<Regex> = LazyLock::new(|| {
-        let option = r"show_secrets(: | = )(true|line\.)|showing_secrets\(true";
+        let option = r"show_secrets(: | = )(true|line\.)|showing_secrets\(true|\.as_sent\(";
         Regex::new(&format!(r"{option}|SecretAccess(::(Internal|Shown|\*|\{{)| as )|= SecretAccess;")).unwrap()
     });
     !line.trim_start().starts_with("//") && REQUEST.is_match(&COMPARISON.replace_all(line, ""))
@@ -68,6 +74,7 @@ fn each_way_to_ask_for_secrets_is_found() {
         "use kafkascope_protocol::dissect::SecretAccess as Access;",
         "type Access = SecretAccess;",
         "    DecodeOptions { show_secrets: true, ..options }",
+        "    message.as_sent().frame",
     ] {
         assert!(asks_for_secrets(line), "{line}");
     }
@@ -83,7 +90,7 @@ fn only_the_owners_ask_for_secrets_and_each_says_why() {
     for path in ["src", "crates"].iter().flat_map(|folder| sources(&project_path(folder))) {
         let text = fs::read_to_string(&path).unwrap();
         // The regular expressions are slow without optimization, and all their matches have this.
-        if !text.contains("_secrets") && !text.contains("SecretAccess") {
+        if !["_secrets", "SecretAccess", "as_sent"].iter().any(|word| text.contains(word)) {
             continue;
         }
         let lines: Vec<&str> = text.lines().take_while(|line| *line != "mod tests {").collect();

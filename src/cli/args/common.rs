@@ -184,7 +184,7 @@ impl CaptureOptions {
         let options = Options::default();
         // A frame this large must fit, and leave room for others.
         let max_buffered = options.max_buffered.max((self.max_frame as usize).saturating_mul(2));
-        Options { max_frame: self.max_frame, decode_as, max_buffered, check_checksums: self.check_checksums }
+        Options { max_frame: self.max_frame, decode_as, max_buffered, check_checksums: self.check_checksums, ..options }
     }
 }
 

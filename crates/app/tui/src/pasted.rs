@@ -270,8 +270,16 @@ impl<'a, 'p> Collector<'a, 'p> {
         if let Some((envelope, frame)) = message {
             let (topics, names) = (&item.topics().cloned().unwrap_or_default(), &Names::default());
             let envelope = Envelope { request: None, ..*envelope };
-            known =
-                self.rows.row(&Message { envelope, client_id: None, frame, packets: &[], chunks: &[], topics, names });
+            known = self.rows.row(&Message {
+                envelope,
+                client_id: None,
+                frame,
+                unmasked: None,
+                packets: &[],
+                chunks: &[],
+                topics,
+                names,
+            });
         } else {
             let (name, kind) = item.title(self.decoding.catalog);
             known.set(Cell::Api, |text| text.push_str(&name));

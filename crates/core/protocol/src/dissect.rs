@@ -80,6 +80,8 @@ pub use reporting::{format_path, path_in_text};
 pub use schema_value::{Reading, SchemaValue, ValueProblem, ValueRemark};
 pub use secrets::SecretAccess;
 pub use secrets::client_id::{ClientId, Withheld, is_client_id};
+pub use secrets::echoes::KnownSecrets;
+pub use secrets::embedded::embedded_passwords;
 pub use secrets::evidence::{Circumstances, SecretEvidence};
 pub use secrets::lookalike::{find_broker_token, find_token, is_token};
 pub(crate) use secrets::may_hold_secrets;
@@ -87,6 +89,7 @@ pub use secrets::responses::{
     MIN_RESPONSE_WITH_SECRET, fits_response_of_log, has_token_in_place, is_response_with_secret,
     resembles_response_with_secret,
 };
+pub use secrets::set::SecretSet;
 pub use secrets::shapes::{after_client_id, fits_exactly, is_bare_token, starts_with_header};
 pub(crate) use skip::Skipper;
 pub use token::{MAX_TOKEN, jwt_json, sasl_name};
@@ -486,12 +489,6 @@ pub trait Visitor<'p> {
     #[inline]
     fn withheld(&mut self, part: Part<'static>, span: Span) {
         self.part(part, span);
-    }
-
-    /// Like [`Visitor::value`], but only what the bytes say may be shown. The bytes themselves are a credential.
-    #[inline]
-    fn value_of_withheld_bytes(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
-        self.value(member, value, span);
     }
 
     /// Whether the visitor receives secrets. By default, only if its options ask for them.

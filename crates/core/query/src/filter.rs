@@ -366,13 +366,12 @@ impl Filter {
         self.range() == self.select(|_| true)
     }
 
-    /// Whether its text may have a secret: it looks for bytes anywhere in a frame, or in a field of a login.
-    pub fn may_search_for_secret(&self) -> bool {
-        let is_of_login =
-            |key: &str| ["authbytes", "password", "hmac"].iter().any(|name| key.to_lowercase().contains(name));
-        self.has(|condition| match condition.field.own() {
+    /// Whether its text may have a secret: it looks for bytes anywhere in a frame, or in a field that can hold one.
+    pub fn may_search_for_secret(&self, catalog: &Catalog) -> bool {
+        self.has(|condition| match &condition.field {
             Field::Wireshark(field) => field.is_whole_message(),
-            Field::Path(path) => path.keys.last().is_some_and(|key| is_of_login(key)),
+            Field::Path(path) => field::paths::may_hold_secret(path, catalog),
+            Field::Header(name) => catalog.is_sensitive(name.as_bytes()),
             _ => false,
         })
     }

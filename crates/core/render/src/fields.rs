@@ -119,23 +119,9 @@ struct FieldVisitor<'v, 'p> {
     nodes_left: usize,
 }
 
-/// What a row must not show.
-#[derive(Clone, Copy)]
-enum Withheld {
-    Nothing,
-    Bytes,
-    All,
-}
-
-impl Withheld {
-    fn all_if(is_withheld: bool) -> Self {
-        if is_withheld { Self::All } else { Self::Nothing }
-    }
-}
-
 impl<'p> FieldVisitor<'_, 'p> {
     /// Passes on the row that has the current path and texts.
-    fn add_row(&mut self, ty: &str, span: Span, withheld: Withheld) {
+    fn add_row(&mut self, ty: &str, span: Span, is_withheld: bool) {
         self.count_node(span.len);
         if span.buffer == 0 {
             self.frame_position = span.end();
@@ -143,10 +129,8 @@ impl<'p> FieldVisitor<'_, 'p> {
         let FieldReader { path, texts, buffers, .. } = &mut *self.reader;
         let Span { buffer, start: offset, len: length } = span;
         let place = FieldRow { path: path.as_str(), ty, buffer, offset, length, ..FieldRow::default() };
-        match withheld {
-            Withheld::Nothing => {}
-            Withheld::Bytes => return (self.add)(&FieldRow { value: texts.value(), label: Some(WITHHELD), ..place }),
-            Withheld::All => return (self.add)(&FieldRow { label: Some(WITHHELD), ..place }),
+        if is_withheld {
+            return (self.add)(&FieldRow { label: Some(WITHHELD), ..place });
         }
         texts.set_hex(buffers.bytes(self.frame, span));
         let is_unreadable = self.unreadable_from.is_some_and(|first| self.frame_position > first);
@@ -169,23 +153,11 @@ impl<'p> FieldVisitor<'_, 'p> {
     }
 
     fn add_value(&mut self, member: Member<'p>, value: Value<'_>, format: Option<Format>, span: Span) {
-        self.add_member(member, value, format, span, Withheld::all_if(matches!(value, Value::Withheld(_))));
-    }
-
-    #[inline]
-    fn add_member(
-        &mut self,
-        member: Member<'p>,
-        value: Value<'_>,
-        format: Option<Format>,
-        span: Span,
-        withheld: Withheld,
-    ) {
         self.reader.path.enter_member(member);
         self.add_prefixes();
         let labels = Labels { catalog: self.decoding.catalog, topics: self.decoding.topics, plan: self.plan };
         self.reader.texts.set_value(labels, member, value, format);
-        self.add_row(value_type(member), span, withheld);
+        self.add_row(value_type(member), span, matches!(value, Value::Withheld(_)));
         self.reader.path.leave();
     }
 
@@ -195,7 +167,7 @@ impl<'p> FieldVisitor<'_, 'p> {
         let title = PartTitle::of(part, bytes);
         path.enter_part(part, title.name);
         texts.set_part(part, bytes);
-        self.add_row(title.ty, span, Withheld::all_if(is_withheld));
+        self.add_row(title.ty, span, is_withheld);
         self.reader.path.leave();
     }
 
@@ -238,10 +210,10 @@ impl<'p> FieldVisitor<'_, 'p> {
                     && let Some((ty, number, _)) = wire.and_then(|wire| schemaless::readings(wire, bytes))
                 {
                     self.reader.texts.set_text(&number);
-                    self.add_row(ty, span, Withheld::all_if(is_withheld));
+                    self.add_row(ty, span, is_withheld);
                 } else {
                     self.reader.texts.set_part(part, bytes);
-                    self.add_row("bytes", span, Withheld::all_if(is_withheld));
+                    self.add_row("bytes", span, is_withheld);
                 }
                 self.reader.path.leave();
             }
@@ -307,10 +279,6 @@ impl<'p> Visitor<'p> for FieldVisitor<'_, 'p> {
             self.count_likely_id(member, bytes);
         }
         self.add_value(member, value, None, span);
-    }
-
-    fn value_of_withheld_bytes(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
-        self.add_member(member, value, None, span, Withheld::Bytes);
     }
 
     fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, span: Span) {

@@ -13,8 +13,8 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 pub use kafkascope_protocol::datum::writer::{schema_text, schema_value};
 use kafkascope_protocol::dissect::{
-    BatchInfo, CodecFraming, DecodeOptions, Fault, Format, Member, Nesting, Part, PlainRecord, SchemaValue, Scope,
-    Span, Value, Visitor, dissect_value,
+    BatchInfo, CodecFraming, DecodeOptions, Fault, Format, Marks, Member, Nesting, Part, PlainRecord, SchemaValue,
+    Scope, Span, Value, Visitor, dissect_value,
 };
 use kafkascope_protocol::encode::precision::{WITNESS, has_digits_of_double, is_large};
 pub use kafkascope_protocol::json_text::{
@@ -29,6 +29,7 @@ pub use self::log_offsets::RecordPlace;
 use self::records::DecodedContents;
 use self::repeated::merge_repeated;
 use crate::token_text::{TokenText, is_token_text, token_text};
+use crate::tree_formatter::{ECHO_NOTE, WITHHELD_NOTE};
 
 /// A visitor that appends the members `"header":{…},"body":{…},` and undecoded bytes to an open object.
 #[derive(Debug)]
@@ -128,10 +129,11 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
         self.taken + self.out.len() + self.buffers.deferred.len()
     }
 
-    /// Adds a member that says how to see undecoded bytes, if some were withheld. The message must have ended.
+    /// Adds a member that says how to see the bytes that were withheld or masked, if any. The message must have ended.
     #[inline]
-    pub fn note_withheld_bytes(&mut self, note: &str) {
-        if self.has_withheld_bytes {
+    pub fn note_withheld_bytes(&mut self, marks: Marks) {
+        if self.has_withheld_bytes || marks.has(Marks::MASKED_ECHO) {
+            let note = if self.has_withheld_bytes { WITHHELD_NOTE } else { ECHO_NOTE };
             member(self.out, b"\"_withheld\":", note);
             self.out.push(b',');
         }

@@ -17,7 +17,6 @@ pub use kafkascope_render::json::marks::{write_faults, write_unreadable};
 use kafkascope_render::json::{
     JsonScratch, JsonWriter, RecordPlace, base64, close_bracket, integer, lossy_string, member, string, withheld,
 };
-use kafkascope_render::tree_formatter::WITHHELD_NOTE;
 use kafkascope_traffic::conversation::{Chunk, Message, MessageKind};
 use kafkascope_traffic::stream::Tls;
 
@@ -102,7 +101,7 @@ impl<'p> NdjsonWriter<'p> {
             writer.add_log_offsets(&log_offset);
         }
         dissect(&message.layout, message.frame, &mut writer);
-        writer.note_withheld_bytes(WITHHELD_NOTE);
+        writer.note_withheld_bytes(message.layout.marks);
         writer.note_precision();
         let faults = writer.finish(&mut self.scratch);
         let summary = FaultSummary::of(&faults);
@@ -166,7 +165,7 @@ pub fn start_pasted<'p>(
     write_assumptions(out, message.assumed_version, message.inferred);
     let mut writer = JsonWriter::new(decoding, out);
     dissect(layout, bytes, &mut writer);
-    writer.note_withheld_bytes(WITHHELD_NOTE);
+    writer.note_withheld_bytes(layout.marks);
     writer.note_precision();
     writer.into_faults()
 }

@@ -3,7 +3,7 @@
 //! There are two kinds. [`Slicer::write_messages`] generates packets for selected messages, and
 //! [`Slicer::write_packets`] copies the captured packets of selected connections. Both take the same steps:
 //!
-//! 1. The secrets of all messages that usually have them are collected.
+//! 1. The secrets of all messages that usually have them, and of Kafka Connect's records, are collected.
 //! 2. Each message is [redacted](Redactor) and written. If that finds further secrets, it is done again.
 //! 3. The file is read again, as its recipient will read it. None of the secrets may be in it, and redacting it once more
 //!    must not change anything. If it does, the file is written again with these `Corrections`. The caller only
@@ -14,16 +14,16 @@
 //! command lines into comments. Only [`Level::None`] keeps the comments of packets.
 
 mod compress;
+mod connect;
 mod corrections;
 mod draft;
-mod echoes;
 mod inventory;
 mod messages;
 mod names;
 mod omissions;
 mod packets;
+mod pseudonyms;
 mod redact;
-mod secrets;
 mod select;
 mod verify;
 
@@ -33,7 +33,6 @@ use std::sync::Arc;
 use corrections::Corrections;
 use draft::Draft;
 pub use draft::Target;
-pub use echoes::Echoes;
 use inventory::Inventory;
 use kafkascope_base::text::sanitize;
 use kafkascope_index::{Entry, IndexError, MessageBuffer, MessageIndex, Step};
@@ -107,8 +106,9 @@ impl<'p> Slicer<'_, 'p> {
             if redactor.secrets.is_full() {
                 return Err(refusal("the capture has too many secrets to search for"));
             }
-            if redactor.secrets.len() > known_secrets {
+            if redactor.secrets.len() > known_secrets || redactor.pseudonyms.has_collision() {
                 redactor.names = Arc::default();
+                Arc::make_mut(&mut redactor.pseudonyms).restart();
                 continue;
             }
             attempts += 1;
@@ -129,22 +129,28 @@ impl<'p> Slicer<'_, 'p> {
     /// A password of one message can be the client id of any other.
     fn learn_secrets(&self, redactor: &mut Redactor<'p>) -> io::Result<()> {
         let has_secrets = |entry: &Entry| match (entry.key, entry.side) {
-            // Fetched records may be those of the metadata log.
-            (None, _) | (Some(ApiKey::FETCH | ApiKey::FETCH_SNAPSHOT), Side::Response) => true,
+            // Records may be those of the metadata log, or of Kafka Connect.
+            (None, _)
+            | (Some(ApiKey::PRODUCE), Side::Request)
+            | (Some(ApiKey::FETCH | ApiKey::FETCH_SNAPSHOT | ApiKey::SHARE_FETCH), Side::Response) => true,
             (Some(key), side) => self.index.catalog().has_secrets(key, side),
         };
         let mut buffer = MessageBuffer::sequential();
         // A live capture may grow as fast as this reads it.
         let last = self.index.len();
         for entry in self.index.entries(0, Step::Forward).take_while(|entry| entry.index <= last).filter(has_secrets) {
-            redactor.learn(&self.message(entry.index, &mut buffer)?);
+            let message = self.message(entry.index, &mut buffer)?;
+            redactor.learn(&message);
+            redactor.learn_from_records(&message);
             self.report(0, last)?;
         }
         Ok(())
     }
 
     fn message<'b>(&self, number: u64, buffer: &'b mut MessageBuffer) -> io::Result<Message<'b, 'p>> {
-        self.index.message(number, buffer).map_err(|error| unreadable(number, &error))
+        let message = self.index.message(number, buffer).map_err(|error| unreadable(number, &error))?;
+        // The user has asked for a slice that withholds nothing.
+        Ok(if self.level == Level::None { message.as_sent() } else { message })
     }
 
     /// Reports progress, and fails if the save was cancelled.
@@ -172,9 +178,14 @@ impl<'p> Attempt<'_, '_, 'p> {
     }
 
     /// The comments on the file that store the names of topics.
-    fn topic_comments(&self, topics: &Pairs) -> Vec<String> {
-        let harmless = topics.iter().filter(|(_, name)| !self.has_secret(name));
-        topic_sources::comments(&harmless.cloned().collect::<Vec<_>>())
+    fn topic_comments(&mut self, topics: &Pairs) -> Vec<String> {
+        let mut topics = topics.clone();
+        for (_, name) in &mut topics {
+            if let Some(pseudonym) = self.redactor.pseudonym(name.as_bytes()) {
+                *name = String::from_utf8_lossy(&pseudonym).into();
+            }
+        }
+        topic_sources::comments(&topics)
     }
 
     /// Whether the comment of a packet is written. Even our own text isn't if a password happens to be a part of it.

@@ -168,5 +168,8 @@ pub fn heading(out: &mut String, message: &Message<'_, '_>, zone: &Zone) {
     if !mechanism.is_empty() {
         let _ = write!(out, ", SASL {}", escaped(&mechanism));
     }
+    if message.layout.marks.has(Marks::MASKED_ECHO) {
+        out.extend([", ", kafkascope_render::tree_formatter::ECHO_NOTE]);
+    }
     out.push('\n');
 }

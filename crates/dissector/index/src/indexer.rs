@@ -437,6 +437,9 @@ impl<'p> MessageSink<'p> for Writer<'_, 'p> {
         {
             self.index.state_mut().client_ids.entry(connection).or_insert_with(|| id.for_storage().into());
         }
+        if message.unmasked.is_some() {
+            self.index.state_mut().echoes.insert(message.index, message.masked_echoes());
+        }
         if has_acks_0(message) {
             self.index.state_mut().set_not_requested(message.index);
         }

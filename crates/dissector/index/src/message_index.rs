@@ -1,7 +1,8 @@
 //! The index, shared by one writer and any number of readers.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::num::NonZeroUsize;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use foldhash::HashMap;
@@ -69,6 +70,8 @@ pub(super) struct State<'p> {
     pub(super) connections: HashMap<ConnectionId, Endpoints>,
     /// The client ids of connections that have bare SASL tokens, or responses without a request.
     pub(super) client_ids: HashMap<ConnectionId, Arc<[u8]>>,
+    /// Where messages repeat secrets, by their numbers. A message that is read again has no connection that knows these.
+    pub(super) echoes: BTreeMap<u64, Vec<Range<usize>>>,
     /// In packet order.
     pub(super) comments: Vec<PacketComments>,
     pub(super) topics: TopicNames,
@@ -195,6 +198,7 @@ impl<'p> MessageIndex<'p> {
             comments: Vec::new(),
             topics: TopicNames::default(),
             given_topics: Vec::new(),
+            echoes: BTreeMap::new(),
             options: conversation::Options::default(),
             sources: Arc::default(),
             captures: 0,
@@ -520,6 +524,7 @@ impl<'p> MessageIndex<'p> {
             + state.types.capacity() * size_of::<MessageType<'_>>()
             + footprint::<(ConnectionId, Endpoints)>(state.connections.len())
             + footprint::<(ConnectionId, Arc<[u8]>)>(state.client_ids.len())
+            + footprint::<(u64, Vec<Range<usize>>, Range<usize>)>(state.echoes.len())
             + state.comments.capacity() * size_of::<PacketComments>()
     }
 
@@ -566,6 +571,7 @@ impl<'p> State<'p> {
         self.unanswered.forget(forgotten.messages);
         self.events.forget(&forgotten);
         self.transports.forget(&forgotten);
+        self.echoes = self.echoes.split_off(&(forgotten.messages + 1));
         self.comments.retain(|comments| comments.packet > forgotten.packets);
     }
 
@@ -644,6 +650,7 @@ impl<'p> State<'p> {
             message_type: if record.is_request_forgotten { message_type.without_request() } else { message_type },
             endpoints: *self.connections.get(&record.entry.connection)?,
             client_id: self.client_ids.get(&record.entry.connection).cloned(),
+            echoes: self.echoes.get(&record.entry.index).cloned().unwrap_or_default(),
             sources: self.sources.clone(),
             topics: self.topics.clone(),
             names: self.names.clone(),

@@ -1,9 +1,10 @@
 //! Reading messages again from the capture.
 
 use std::borrow::Cow;
+use std::ops::Range;
 use std::sync::Arc;
 
-use kafkascope_protocol::dissect::{Marks, MessageLayout, RequestHead, TopicNames};
+use kafkascope_protocol::dissect::{MASK, Marks, MessageLayout, RequestHead, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::wire;
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size, request_start};
@@ -28,6 +29,8 @@ pub struct MessageBuffer {
     chunks: Vec<Chunk>,
     packets: Vec<u64>,
     frame: Vec<u8>,
+    /// The frame without the secrets that it repeats, if it does.
+    masked: Vec<u8>,
     /// The beginning of the request that a response answers.
     request: Vec<u8>,
     topics: TopicNames,
@@ -53,6 +56,8 @@ pub(super) struct IndexedMessage<'p> {
     pub(super) endpoints: Endpoints,
     /// That of its connection, for a bare SASL token or a response without a request.
     pub(super) client_id: Option<Arc<[u8]>>,
+    /// Where it repeats secrets.
+    pub(super) echoes: Vec<Range<usize>>,
     pub(super) sources: Arc<[Source]>,
     pub(super) topics: TopicNames,
     pub(super) names: Names,
@@ -84,6 +89,13 @@ impl<'p> IndexedMessage<'p> {
         buffer.packets.sort_unstable();
         buffer.packets.dedup();
         (buffer.chunks, buffer.topics, buffer.names) = (self.chunks, self.topics, self.names);
+        let has_echoes = !self.echoes.is_empty();
+        if has_echoes {
+            buffer.masked.clone_from(&buffer.frame);
+        }
+        for echo in self.echoes {
+            buffer.masked.get_mut(echo).unwrap_or_default().fill(MASK);
+        }
         let marks = self.message_type.layout.marks.with_proxy_time(self.record.proxy_time);
         Ok(Message {
             envelope: Envelope {
@@ -103,7 +115,8 @@ impl<'p> IndexedMessage<'p> {
                 expected_correlation: entry.expected_correlation,
             },
             client_id,
-            frame: &buffer.frame,
+            frame: if has_echoes { &buffer.masked } else { &buffer.frame },
+            unmasked: has_echoes.then_some(&buffer.frame),
             packets: &buffer.packets,
             chunks: &buffer.chunks,
             topics: &buffer.topics,

@@ -96,7 +96,7 @@ impl<'p> DecodedMessage<'p> {
         let repaired = repairs.filter_map(|repair| {
             let (layout, frame) = repair.apply(decoding.catalog, &message.layout, message.frame)?;
             let envelope = Envelope { layout, ..message.envelope };
-            let repaired = Message { envelope, frame: &frame, chunks: &[], ..*message };
+            let repaired = Message { envelope, frame: &frame, unmasked: None, chunks: &[], ..*message };
             let heading = format!("#{} repaired: {}", message.index, repair.text());
             Some(Arc::new(Self {
                 heading,

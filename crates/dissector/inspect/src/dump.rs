@@ -8,9 +8,9 @@ use kafkascope_formats::escape;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::hex_dump::{legend_of, ruler, write_annotated_hex, write_dump, write_numbered_hex};
 use kafkascope_pipeline::{Input, Summary};
-use kafkascope_protocol::dissect::{BUFFER_PREFIX, NodeKind, Scope};
+use kafkascope_protocol::dissect::{BUFFER_PREFIX, Marks, NodeKind, Scope};
 use kafkascope_render::regions::{Region, RegionRun, region_of};
-use kafkascope_render::tree_formatter::TreeFormatter;
+use kafkascope_render::tree_formatter::{ECHO_NOTE, TreeFormatter};
 
 use super::privacy::{Contents, Privacy};
 use super::reader;
@@ -29,6 +29,9 @@ pub fn write<'p>(input: Input<'_, 'p>, options: &FormatOptions<'p>, out: &mut dy
             let size = byte_count(bytes.len() as u64);
             let about = match (buffer, captured.envelope.layout.cut()) {
                 (0, Some(cut)) => format!("{}, truncated after {size} by {}", message.label(), cut.found()),
+                (0, None) if captured.envelope.layout.marks.has(Marks::MASKED_ECHO) => {
+                    format!("{}, {size}, {ECHO_NOTE}", message.label())
+                }
                 (0, None) => format!("{}, {size}", message.label()),
                 _ => format!("decompressed buffer {BUFFER_PREFIX}{buffer}, {size}"),
             };

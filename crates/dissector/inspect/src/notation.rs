@@ -6,6 +6,7 @@ use kafkascope_base::units::byte_count;
 use kafkascope_formats::escape;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_pipeline::{Input, Summary};
+use kafkascope_protocol::dissect::Marks;
 
 use super::reader;
 
@@ -104,7 +105,7 @@ pub fn write<'p>(
     let mut summary = reader::read(input, options, &mut |captured| {
         let message = captured.decode(options);
         let number = message.number;
-        if message.contains_secret(0) {
+        if message.contains_secret(0) || captured.envelope.layout.marks.has(Marks::MASKED_ECHO) {
             first_withheld.get_or_insert(number);
             withheld_count += 1;
             return Ok(());

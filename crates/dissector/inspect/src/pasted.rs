@@ -27,11 +27,12 @@ use kafkascope_paste::notation::{
 };
 use kafkascope_pipeline::MessageInput;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Excerpt, NodeKind, ResponseLayouts, Scope, TopicNames, Tree, dissect_records,
-    resembles_response_with_secret,
+    DecodeOptions, Excerpt, KnownSecrets, LayoutMatch, Marks, NodeKind, ResponseLayouts, Scope, TopicNames, Tree,
+    dissect_records, resembles_response_with_secret,
 };
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_query::log_messages;
+use kafkascope_render::tree_formatter::ECHO_NOTE;
 use kafkascope_traffic::capture::{CaptureError, Captures, Reread};
 use kafkascope_traffic::decisions::DecisionLog;
 use kafkascope_traffic::other_protocols::{OtherProtocol, identify_protocol};
@@ -155,6 +156,8 @@ struct Finder<'a, 'p> {
     violations: RuleCheck,
     receive: &'a mut dyn FnMut(Found<'p>) -> io::Result<()>,
     conversation: Conversation<'p>,
+    /// Pasted messages are taken to be of one connection.
+    secrets: KnownSecrets,
     repairer: Repairer,
     log: DecisionLog,
 }
@@ -190,7 +193,16 @@ impl<'a, 'p> Finder<'a, 'p> {
         log: DecisionLog,
     ) -> Self {
         let conversation = Conversation::default();
-        Self { hints, decoding, violations, receive, conversation, repairer: Repairer::default(), log }
+        Self {
+            hints,
+            decoding,
+            violations,
+            receive,
+            conversation,
+            secrets: KnownSecrets::default(),
+            repairer: Repairer::default(),
+            log,
+        }
     }
 
     fn read(&mut self, original: Vec<u8>) -> Result<(), FindError> {
@@ -308,7 +320,11 @@ impl<'a, 'p> Finder<'a, 'p> {
             return self.read_dumps(&dumps.collect::<Vec<_>>(), &self.hints.hint);
         }
         let is_only_message = messages.len() == 1;
-        for (number, DumpedMessage { envelope, frame, .. }) in (1..).zip(messages) {
+        for (number, DumpedMessage { mut envelope, mut frame, unmasked, .. }) in (1..).zip(messages) {
+            if let Some(unmasked) = unmasked.filter(|_| self.decoding.show_secrets) {
+                frame = unmasked;
+                envelope.layout.marks = envelope.layout.marks.without(Marks::MASKED_ECHO);
+            }
             self.conversation.add(&envelope, frame.clone());
             let (mut remarks, mut diagnosed) = (Vec::new(), None);
             if envelope.inferred {
@@ -456,6 +472,8 @@ impl<'a, 'p> Finder<'a, 'p> {
             let text = format!("{prefix}{}{advice}", not_kafka(&explained.remarks));
             return Ok((self.receive)(Found::Unrecognized(text))?);
         }
+        let masked = self.mask_echoes(&mut explained, bytes);
+        let bytes = masked.as_deref().unwrap_or(bytes);
         let certain_layout = match &explained.finding {
             Finding::Message { key, version, fit } if !explained.guessed || segment.paired.is_some() => {
                 self.conversation.add_pasted((*key, *version), fit, bytes);
@@ -477,6 +495,22 @@ impl<'a, 'p> Finder<'a, 'p> {
             diagnosed,
             excerpt: segment.dump.excerpt(start..end),
         })))?)
+    }
+
+    /// Returns a masked copy of a message that repeats a secret of an earlier one.
+    fn mask_echoes(&mut self, explained: &mut Explained<'p>, bytes: &[u8]) -> Option<Vec<u8>> {
+        if self.decoding.show_secrets {
+            return None;
+        }
+        let (Finding::Message { fit: LayoutMatch { layout, .. }, .. } | Finding::Response(layout)) =
+            &mut explained.finding
+        else {
+            return None;
+        };
+        let masked = self.secrets.conceal(self.decoding.catalog, layout, bytes)?;
+        layout.marks = layout.marks.with(Marks::MASKED_ECHO, true);
+        explained.remarks.push(ECHO_NOTE.to_owned());
+        Some(masked)
     }
 
     fn add_value(&mut self, segment: &Segment<'_>) -> Result<(), FindError> {

@@ -26,7 +26,16 @@ pub struct Captured<'p> {
 impl Captured<'_> {
     pub fn decode<'m>(&'m self, options: &FormatOptions<'m>) -> DecodedMessage<'m> {
         let Self { envelope, frame, topics, names, .. } = self;
-        let message = Message { envelope: *envelope, client_id: None, frame, packets: &[], chunks: &[], topics, names };
+        let message = Message {
+            envelope: *envelope,
+            client_id: None,
+            frame,
+            unmasked: None,
+            packets: &[],
+            chunks: &[],
+            topics,
+            names,
+        };
         DecodedMessage::without_index(&message, options.decoding.with_topics(topics), &options.zone, &Arc::default())
     }
 }

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units::plural;
-use kafkascope_protocol::dissect::{LayoutMatch, MessageLayout, TopicNames, fit_request, fit_response};
+use kafkascope_protocol::dissect::{LayoutMatch, Marks, MessageLayout, TopicNames, fit_request, fit_response};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::api_and_version;
 use kafkascope_protocol::wire::{self, int16, int32};
@@ -38,6 +38,8 @@ pub struct DumpedMessage<'p> {
     pub envelope: Envelope<'p>,
     /// The frame up to the first missing byte.
     pub frame: Vec<u8>,
+    /// As [`Message::unmasked`].
+    pub unmasked: Option<Vec<u8>>,
     /// Number of the packet or transfer that completed it.
     position: u64,
 }
@@ -75,7 +77,7 @@ pub fn conversations<'p>(
 /// Applies the hint to responses without a request.
 fn identify_rest<'p>(catalog: &'p Catalog, messages: &mut [DumpedMessage<'p>], hint: &Hint) {
     let mut requests = HashMap::new();
-    for DumpedMessage { envelope, frame, .. } in messages {
+    for DumpedMessage { envelope, frame, unmasked, .. } in messages {
         let MessageLayout { side, truncated, context, .. } = envelope.layout;
         let (key, version, correlation) = match (side, envelope.kind) {
             (Side::Request, MessageKind::Api { key: None, .. }) if truncated > 0 => {
@@ -94,7 +96,8 @@ fn identify_rest<'p>(catalog: &'p Catalog, messages: &mut [DumpedMessage<'p>], h
         let fit = if side == Side::Request { fit_request } else { fit_response };
         let LayoutMatch { layout, assumed_version } = fit(catalog, key, version, frame, true, truncated);
         envelope.kind = MessageKind::Api { key: Some(key), version: Some(version), correlation: Some(correlation) };
-        (envelope.layout, envelope.assumed_version) = (MessageLayout { context, ..layout }, assumed_version);
+        let marks = layout.marks.with(Marks::MASKED_ECHO, unmasked.is_some());
+        (envelope.layout, envelope.assumed_version) = (MessageLayout { context, marks, ..layout }, assumed_version);
     }
 }
 
@@ -132,7 +135,8 @@ impl<'p> MessageSink<'p> for Collector<'p> {
         // A response stays after its request, whose packets may have been retransmitted.
         let request = message.request.and_then(|request| self.messages.get(request.request.checked_sub(1)? as usize));
         let position = request.map_or(position, |request| position.max(request.position));
-        self.messages.push(DumpedMessage { envelope: message.envelope, frame: message.frame.to_vec(), position });
+        let (frame, unmasked) = (message.frame.to_vec(), message.unmasked.map(<[u8]>::to_vec));
+        self.messages.push(DumpedMessage { envelope: message.envelope, frame, unmasked, position });
     }
 }
 

@@ -38,6 +38,7 @@ pub(super) struct Stored<'p> {
     /// The buffer of the frame, unless it was copied.
     buffer: Option<u32>,
     frame: Range<usize>,
+    unmasked: Option<Range<usize>>,
     client_id: Option<Range<usize>>,
     chunks: Range<usize>,
     packets: Range<usize>,
@@ -75,6 +76,7 @@ impl<'p> Batch<'p> {
             envelope: message.envelope,
             buffer,
             frame,
+            unmasked: message.unmasked.map(|frame| append(&mut self.bytes, frame)),
             client_id: message.client_id().map(|id| append(&mut self.client_ids, id.for_storage())),
             chunks: append(&mut self.chunks, message.chunks),
             packets: append(&mut self.packets, message.packets),
@@ -130,6 +132,7 @@ impl<'p> Batch<'p> {
             envelope: stored.envelope,
             client_id: stored.client_id.clone().map(|range| self.client_ids.get(range).unwrap_or_default()),
             frame: self.frame(stored)?,
+            unmasked: stored.unmasked.clone().and_then(|range| self.bytes.get(range)),
             packets: self.packets.get(stored.packets.clone())?,
             chunks: self.chunks.get(stored.chunks.clone())?,
             topics: self.topics.get(stored.topics)?,

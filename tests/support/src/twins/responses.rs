@@ -72,10 +72,8 @@ fn metadata_topic(version: i16, partitions: &Value) -> Value {
 
 /// A batch of the metadata log: a `NoOpRecord`, a `ConfigRecord` with a password, and a `UserScramCredentialRecord`.
 pub fn metadata_batch(secret: &str) -> Vec<u8> {
-    // With these endings, both secrets have the same CRC-32C. That of a batch isn't withheld.
-    let secret = format!("{secret}{}", if secret == SECRETS[0] { "Q8jV3x" } else { "bvliRd" });
     let compact = |text: &str| [&[text.len() as u8 + 1], text.as_bytes()].concat();
-    let secret = compact(&secret);
+    let secret = compact(secret);
     let values = [
         hex("01 14 00 00"),
         [hex("01 04 00 04"), compact("1"), compact(SECRET_NAME), secret.clone(), vec![0]].concat(),

@@ -6,9 +6,9 @@
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
-use kafkascope_formats::slice::{Echoes, Level, Redactor};
-use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_protocol::protocol::Side;
+use kafkascope_formats::slice::{Level, Redactor};
+use kafkascope_protocol::dissect::{DecodeOptions, KnownSecrets};
+use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_traffic::conversation::{Message, MessageAssembler, MessageSink, Options};
 use kafkascope_traffic::stream::{
     Close, Connection, ConnectionId, Direction, Extent, Gap, GapCause, Origin, StreamSink,
@@ -27,7 +27,9 @@ pub struct Masker {
 /// Receives the messages.
 struct Writer {
     redactor: Redactor<'static>,
-    echoes: Echoes<'static>,
+    catalog: &'static Catalog,
+    /// Those of all connections, because a recording is passed on. The assembler masks each connection's own.
+    secrets: KnownSecrets,
     connections: HashMap<u64, Streams>,
     output: Output,
 }
@@ -63,7 +65,13 @@ impl Masker {
         let mut bytes = Vec::new();
         let output = Output { packets: Packets::new(&mut bytes), bytes, pending: None, payload: Vec::new() };
         let redactor = Redactor::new(decoding, Level::Secrets);
-        let writer = Writer { redactor, echoes: Echoes::new(decoding), connections: HashMap::default(), output };
+        let writer = Writer {
+            redactor,
+            catalog: decoding.catalog,
+            secrets: KnownSecrets::default(),
+            connections: HashMap::default(),
+            output,
+        };
         Self { assembler: MessageAssembler::new(decoding.catalog, options, writer), last: (0, Time::default()) }
     }
 
@@ -165,7 +173,7 @@ impl Masker {
 
 impl MessageSink<'static> for Writer {
     fn message(&mut self, message: &Message<'_, 'static>) {
-        let Self { redactor, echoes, connections, output } = self;
+        let Self { redactor, catalog, secrets, connections, output } = self;
         let Some(streams) = connections.get_mut(&message.connection.0) else { return };
         // The stream that carried it, whatever the message was taken for.
         let is_reversed = message.client != streams.connection.initiator;
@@ -175,8 +183,9 @@ impl MessageSink<'static> for Writer {
             let end = streams.requests.gap_end;
             output.skip(streams, Side::Request, end, message.time);
         }
-        let mut frame = redactor.redact(message, &mut Vec::new());
-        echoes.mask(message, &mut frame);
+        let masked = secrets.conceal(catalog, &message.layout, message.frame);
+        let frame = masked.as_deref().unwrap_or(message.frame);
+        let frame = redactor.redact(&Message { frame, ..*message }, &mut Vec::new());
         // It would list more and more messages.
         redactor.withheld.truncated.clear();
         let mut rest = frame.as_slice();

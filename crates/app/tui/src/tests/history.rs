@@ -16,6 +16,7 @@ fn valid_filters_without_secrets_can_be_recalled_in_the_next_run() {
         "frame contains \"hunter2\"",
         "error or tcp.payload matches \"pass\"",
         "authBytes contains \"hunter2\"",
+        "name=ssl.key.password configs.value=hunter2",
         "latency>",
         "fault",
     ];

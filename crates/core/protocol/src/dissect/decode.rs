@@ -20,9 +20,8 @@ pub fn dissect<'p, V: Visitor<'p> + ?Sized>(
     frame: &[u8],
     visitor: &mut V,
 ) -> DecodeOutcome {
-    let secret_policy = SecretPolicy::for_frame(visitor, layout, frame);
     let mut walker = Walker::new(visitor, layout.truncated, layout.context);
-    walker.secret_policy = secret_policy;
+    walker.select_policy(layout, frame);
     walker.frame(layout, frame);
     walker.outcome
 }

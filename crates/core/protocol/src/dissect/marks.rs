@@ -60,6 +60,8 @@ impl Marks {
     /// Two bits for the [`Cut`].
     const CUT_SHIFT: u32 = 21;
     const CUT: Self = Self::of(0b11 << Self::CUT_SHIFT);
+    /// The frame has asterisks where the sender [has repeated a secret](super::KnownSecrets).
+    pub const MASKED_ECHO: Self = Self::of(1 << 31);
 
     const fn of(flags: u32) -> Self {
         Self { flags, proxy_time: 0 }

@@ -12,16 +12,20 @@
 //! 4. They don't fit their API but parse as a SASL token or as a request with a secret, or they follow a secret whose size
 //!    was too small.
 //! 5. They are a response that has a broker's token, or that doesn't fit its request but is exactly a response with a secret.
+//! 6. They are an error message's copy of a secret of its connection. It is [masked](echoes) before the frame is decoded.
 //!
 //! All else is shown. [`SecretPolicy`] follows from a message's layout, and withholds single values. [`SecretEvidence`] is found in
 //! its bytes and its connection, and withholds undecoded bytes or [seals](seal) a message. Neither changes whether the
 //! message has a fault.
 
 pub(super) mod client_id;
+pub(super) mod echoes;
+pub(super) mod embedded;
 pub(super) mod evidence;
 pub(super) mod lookalike;
 pub(super) mod responses;
 mod seal;
+pub(super) mod set;
 pub(super) mod shapes;
 
 use std::sync::LazyLock;
@@ -32,7 +36,7 @@ use super::metadata_log::{METADATA_LOG, is_response_of_log};
 use super::primitive::primitive;
 use super::state::SecretPolicy;
 use super::walk::{Halt, MessageLayout, Walker};
-use super::{DecodeContext, DecodeOptions, Fault, FaultKind, Marks, Member, Part, Span, Value, Visitor};
+use super::{BatchInfo, DecodeContext, DecodeOptions, Fault, FaultKind, Marks, Member, Part, Span, Value, Visitor};
 use crate::protocol::{ApiKey, Catalog, Field, FieldRole, Plan, Secret, Sensitivity, Side, Struct};
 use crate::wire::Bytes;
 
@@ -57,29 +61,13 @@ pub(crate) fn may_hold_secrets(layout: &MessageLayout<'_>, frame: &[u8]) -> bool
 }
 
 impl SecretPolicy {
-    /// Selects the policy for a frame.
-    #[inline]
-    pub(super) fn for_frame<'p, V: Visitor<'p> + ?Sized>(
-        visitor: &V,
-        layout: &MessageLayout<'p>,
-        frame: &[u8],
-    ) -> Self {
-        if may_hold_secrets(layout, frame) && visitor.secret_access() == SecretAccess::Withheld {
-            Self::examine(visitor.options(), layout, frame)
-        } else {
-            Self::ShowAll
-        }
-    }
-
     /// Selects the policy for a frame that [may hold secrets](may_hold_secrets).
     #[cold]
-    fn examine<'p>(options: Option<DecodeOptions<'p>>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
+    fn examine<'p>(probe: &mut Probe<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
         if layout.marks.has(Marks::OUT_OF_STEP) {
             return Self::HideAll;
         }
-        let policy = Self::probe(options, |probe| {
-            Walker::new(probe, layout.truncated, layout.context).frame(layout, frame);
-        });
+        let policy = probe.run(|probe| Walker::new(probe, layout.truncated, layout.context).frame(layout, frame));
         let message = without_size(layout, frame);
         let is_harmless = match (layout.side, layout.body) {
             // A guess at pasted bytes flags them, but a header with a name leaves no doubt about the API.
@@ -98,16 +86,9 @@ impl SecretPolicy {
         if !plan.has_secrets() || visitor.secret_access() != SecretAccess::Withheld {
             return Self::ShowAll;
         }
-        Self::probe(visitor.options(), |probe| {
+        Probe::new(visitor.options()).run(|probe| {
             Walker::new(probe, 0, DecodeContext::default()).standalone_payload(plan, payload);
         })
-    }
-
-    /// Decodes data that may hold secrets in advance, since a fault can cast doubt on earlier values.
-    fn probe<'p>(options: Option<DecodeOptions<'p>>, decode: impl FnOnce(&mut dyn Visitor<'p>)) -> Self {
-        let mut probe = Probe::new(options);
-        decode(&mut probe);
-        if probe.is_out_of_step { Self::HideAll } else { Self::HideSecrets }
     }
 }
 
@@ -130,11 +111,28 @@ struct Probe<'p> {
     options: Option<DecodeOptions<'p>>,
     is_out_of_step: bool,
     has_fault: bool,
+    has_batches: bool,
+    /// That of the current configuration in a batch.
+    sensitivity: Sensitivity,
+    has_secret_in_batch: bool,
 }
 
 impl<'p> Probe<'p> {
     fn new(options: Option<DecodeOptions<'p>>) -> Self {
-        Self { options, is_out_of_step: false, has_fault: false }
+        Self {
+            options,
+            is_out_of_step: false,
+            has_fault: false,
+            has_batches: false,
+            sensitivity: Sensitivity::Unknown,
+            has_secret_in_batch: false,
+        }
+    }
+
+    /// Decodes data that may hold secrets in advance, since a fault can cast doubt on earlier values.
+    fn run(&mut self, decode: impl FnOnce(&mut dyn Visitor<'p>)) -> SecretPolicy {
+        decode(self);
+        if self.is_out_of_step { SecretPolicy::HideAll } else { SecretPolicy::HideSecrets }
     }
 }
 
@@ -146,6 +144,22 @@ impl<'p> Visitor<'p> for Probe<'p> {
 
     fn options(&self) -> Option<DecodeOptions<'p>> {
         self.options
+    }
+
+    fn batch(&mut self, _: BatchInfo) {
+        self.has_batches = true;
+    }
+
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
+        let (true, Member::Field(field)) = (self.has_batches, member) else { return };
+        match (field.role, field.secret, value) {
+            (FieldRole::Configuration, _, Value::String(name)) => {
+                self.sensitivity = Sensitivity::of_configuration(name.unwrap_or_default());
+            }
+            (_, Secret::No, _) => {}
+            (_, Secret::Always, _) => self.has_secret_in_batch = true,
+            _ => self.has_secret_in_batch |= self.sensitivity > Sensitivity::Public && value.len() > 0,
+        }
     }
 
     fn part(&mut self, part: Part<'_>, _: Span) {
@@ -178,6 +192,16 @@ impl MessageLayout<'_> {
 }
 
 impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
+    /// Selects the policy for a frame.
+    #[inline]
+    pub(super) fn select_policy(&mut self, layout: &MessageLayout<'p>, frame: &[u8]) {
+        if may_hold_secrets(layout, frame) && self.withholds_secrets() {
+            let mut probe = Probe::new(self.visitor.options());
+            self.secret_policy = SecretPolicy::examine(&mut probe, layout, frame);
+            self.withholds_checksums = probe.has_secret_in_batch;
+        }
+    }
+
     /// Reports a value, or only its length if it is secret.
     #[allow(clippy::inline_always, reason = "the type of the value is often known where this is called")]
     #[inline(always)]
@@ -204,15 +228,6 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         self.visitor.value(member, value, span);
     }
 
-    /// Reports the claims of a JSON Web Token without a signature. Whoever has their bytes has the whole token.
-    pub(super) fn emit_unsigned_claims(&mut self, field: &'p Field, value: Value<'_>, span: Span) {
-        if self.secret_policy == SecretPolicy::HideSecrets {
-            self.visitor.value_of_withheld_bytes(Member::Field(field), value, span);
-        } else {
-            self.emit(Member::Field(field), value, span);
-        }
-    }
-
     /// Replaces a secret value with its length. Empty values are not secret.
     #[cold]
     pub(super) fn redact<'b>(&self, member: Member<'p>, value: Value<'b>, span: Span) -> Value<'b> {
@@ -230,6 +245,12 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                 Value::Withheld(span.len)
             }
             Value::Int(number) if self.withholds_number(number) => Value::Withheld(span.len),
+            // All else that it covers is shown, so it would confirm the guess of a password.
+            Value::Int(_) | Value::Uint(_)
+                if self.withholds_checksums && member.field().is_some_and(Field::is_batch_checksum) =>
+            {
+                Value::Withheld(span.len)
+            }
             _ if is_secret && value.len() > 0 => Value::Withheld(value.len()),
             _ => value,
         }
@@ -265,11 +286,13 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
 
     /// Selects the policy for batches of the metadata log that are in no message.
     pub(super) fn withhold_in_batches(&mut self, records: &[u8], options: DecodeOptions<'p>) {
-        self.secret_policy = SecretPolicy::probe(Some(options), |probe| {
+        let mut probe = Probe::new(Some(options));
+        self.secret_policy = probe.run(|probe| {
             let mut walker = Walker::new(probe, 0, DecodeContext::default());
             walker.enter_topic(Some(METADATA_LOG), options);
             walker.batches(&mut Bytes::new(records), options);
         });
+        self.withholds_checksums = probe.has_secret_in_batch;
     }
 
     /// Whether bytes that belong to no known field have to be withheld for what they contain.

@@ -11,7 +11,7 @@ use serde::de::IgnoredAny;
 
 use super::array::StructArray;
 use super::walk::{Halt, Walker};
-use super::{FaultKind, Member, Part, Scope, Value, Visitor};
+use super::{FaultKind, Member, Part, Scope, Visitor};
 use crate::protocol::{Field, Plan, Sensitivity};
 use crate::wire::Bytes;
 
@@ -283,24 +283,16 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         {
             self.emit_text(reader, list.named("Header")?, header.len())?;
             reader.accept(b".");
-            if signature.is_empty() {
-                self.unsigned_claims(reader, list.named("Claims")?, claims.len());
-                return Ok(());
-            }
+            // Whoever has the claims of an unsigned token has all of it.
+            self.state.sensitivity = if signature.is_empty() { Sensitivity::Sensitive } else { Sensitivity::Public };
             self.emit_text(reader, list.named("Claims")?, claims.len())?;
             reader.accept(b".");
+            if signature.is_empty() {
+                return Ok(());
+            }
             return self.emit_text(reader, list.named("Signature")?, signature.len());
         }
         self.emit_text(reader, list.named("Token")?, token.len())
-    }
-
-    /// Reports claims of `length` bytes, and reads the dot with which an unsigned JWT ends.
-    fn unsigned_claims(&mut self, reader: &mut TokenReader<'_>, field: &'p Field, length: usize) {
-        self.emit_delimiters(reader);
-        let (text, rest) = reader.input.split(length);
-        self.emit_unsigned_claims(field, Value::String(Some(text.as_slice())), self.span(text.offset(), rest));
-        reader.input = rest;
-        reader.accept(b".");
     }
 
     /// Reads the required prefix of a field.

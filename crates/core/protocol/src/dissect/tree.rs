@@ -36,8 +36,6 @@ pub struct Tree<'p> {
     switches: Vec<(usize, &'p Plan)>,
     /// Records and uncompressed legacy messages, in order.
     records: Vec<RecordNode>,
-    /// Where the values start that may be shown although their bytes are withheld, in order. All are in the frame.
-    shown_values: Vec<u32>,
     /// The payloads whose bytes are withheld as a whole, although their fields may be shown. Sorted by index.
     withheld_payloads: Vec<u32>,
     /// Cancels decoding when set.
@@ -197,7 +195,7 @@ impl<'p> Tree<'p> {
     pub fn value<'b>(&'b self, frame: &'b [u8], node: &Node<'_>) -> Option<Value<'b>> {
         let NodeKind::Value(member) = node.kind else { return None };
         let bytes = self.bytes(frame, node.span);
-        if !node.is_withheld || node.span.buffer == 0 && self.shown_values.binary_search(&node.span.start).is_ok() {
+        if !node.is_withheld {
             return value_of(member.ty(), bytes);
         }
         Some(match value_of(member.ty(), bytes)? {
@@ -480,7 +478,6 @@ impl Default for Tree<'_> {
             readings: Vec::new(),
             switches: Vec::new(),
             records: Vec::new(),
-            shown_values: Vec::new(),
             withheld_payloads: Vec::new(),
             cancel: None,
         }
@@ -528,11 +525,6 @@ impl<'p> Visitor<'p> for Tree<'p> {
         // Unlike other types, raw bytes have no length prefix that marks them as null.
         let is_null = matches!(value, Value::Bytes(None)) && member.ty() == Type::Raw;
         self.push(if is_null { NodeKind::Null(member) } else { NodeKind::Value(member) }, span);
-    }
-
-    fn value_of_withheld_bytes(&mut self, member: Member<'p>, _: Value<'_>, span: Span) {
-        self.shown_values.push(span.start);
-        self.push_withheld(NodeKind::Value(member), span);
     }
 
     fn payload(&mut self, _: Member<'p>, plain: Value<'_>) {

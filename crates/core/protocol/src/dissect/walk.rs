@@ -105,6 +105,8 @@ pub(super) struct Walker<'w, 'p, V: ?Sized> {
     pub(super) state: DecodeState,
     /// What to withhold from the visitor.
     pub(super) secret_policy: SecretPolicy,
+    /// A batch has a secret, so the checksums of batches are withheld too.
+    pub(super) withholds_checksums: bool,
     pub(super) outcome: DecodeOutcome,
     pub(super) alignment: Alignment,
     /// Set if the keys or values of the current topic may have schemas.
@@ -139,6 +141,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             context,
             state: DecodeState::new(&context),
             secret_policy: SecretPolicy::ShowAll,
+            withholds_checksums: false,
             outcome: DecodeOutcome::default(),
             alignment: Alignment::InStep,
             schemas: None,

@@ -39,6 +39,7 @@ pub struct Plan {
     has_records: bool,
     has_payloads: bool,
     has_secrets: bool,
+    has_error_texts: bool,
     /// Only in plans of record keys and values.
     value_types: Option<Box<value::ValueTypes>>,
 }
@@ -369,6 +370,12 @@ impl Plan {
         self.has_secrets
     }
 
+    /// Whether a field is an [error text](Field::is_error_text).
+    #[inline]
+    pub fn has_error_texts(&self) -> bool {
+        self.has_error_texts
+    }
+
     /// All fields of all structs. Fields of the same struct are adjacent.
     pub fn fields(&self) -> &[Field] {
         &self.fields
@@ -445,6 +452,7 @@ impl Plan {
                 has_records: false,
                 has_payloads: false,
                 has_secrets: false,
+                has_error_texts: false,
                 value_types: None,
             },
         };
@@ -456,6 +464,7 @@ impl Plan {
         // A token is a secret as a whole until it is decoded.
         let is_secret = |field: &Field| field.secret != Secret::No;
         builder.plan.has_secrets = schema.kind == SchemaKind::Token || builder.plan.fields.iter().any(is_secret);
+        builder.plan.has_error_texts = builder.plan.fields.iter().any(Field::is_error_text);
         builder.plan.add_skips();
         builder.plan
     }

@@ -49,6 +49,11 @@ impl Field {
     pub fn is_login_refusal(&self) -> bool {
         matches!(&*self.path, "SaslOauthbearerError.Error" | "SaslScramServerFinal.Error")
     }
+
+    /// Whether the field says in words what has gone wrong, so that it may quote the request.
+    pub fn is_error_text(&self) -> bool {
+        self.name.ends_with("ErrorMessage") || &*self.name == "StatusDetail" || self.is_login_refusal()
+    }
 }
 
 #[cfg(test)]

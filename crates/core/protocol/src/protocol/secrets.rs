@@ -64,9 +64,14 @@ impl Secret {
         SECRETS.fields.get(path).copied().unwrap_or_default()
     }
 
+    /// The fields of a message that have a rule, as in `Resources.Configs.Value`.
+    pub fn fields_of(message: &str) -> impl Iterator<Item = &'static str> {
+        SECRETS.fields.keys().filter_map(move |path| path.strip_prefix(message)?.strip_prefix('.'))
+    }
+
     /// Whether a message has a field with a rule. This needs no schema to be parsed.
     pub(super) fn is_in_message(name: &str) -> bool {
-        SECRETS.fields.keys().any(|path| path.split('.').next() == Some(name))
+        Self::fields_of(name).next().is_some()
     }
 }
 

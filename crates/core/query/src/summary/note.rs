@@ -85,6 +85,9 @@ pub(super) fn for_each_note(message: &Message<'_, '_>, anomalies: &Anomalies, mu
             receive(Note::UndecodedBytes(anomalies.undecoded));
         }
     }
+    if message.layout.marks.has(Marks::MASKED_ECHO) {
+        receive(Note::Other("repeated secret masked"));
+    }
     if anomalies.trailing > 0 {
         receive(Note::TrailingBytes(anomalies.trailing));
     }

@@ -199,6 +199,7 @@ fn summary_of(key: i16, version: i16, side: Side, body: &[u8], gap: u64) -> [Str
         frame: &frame,
         packets: &[1],
         chunks: &[],
+        unmasked: None,
         topics: &kafkascope_protocol::dissect::TopicNames::default(),
         names: &kafkascope_traffic::capture::Names::default(),
     };

@@ -11,6 +11,12 @@ const MP_CAPABLE_VERSION_1: u8 = 0x01;
 const MP_JOIN: u8 = 0x1;
 const DATA_SEQUENCE_SIGNAL: u8 = 0x2;
 
+/// Flags of the data sequence signal.
+const HAS_ACKNOWLEDGMENT: u8 = 0x01;
+const LONG_ACKNOWLEDGMENT: u8 = 0x02;
+const HAS_MAPPING: u8 = 0x04;
+const LONG_MAPPING: u8 = 0x08;
+
 /// What one option says. Of data sequence numbers, it has the lower 32 bits, which all of their forms contain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct MultipathOption {
@@ -44,6 +50,23 @@ impl MultipathOption {
     }
 }
 
+/// Where the bytes of an option have the checksum of the payload, if there is one (sections 3.1 and 3.3).
+pub(super) fn checksum_position(data: &[u8], length: usize) -> Option<usize> {
+    /// Flags, both keys and the length of the data come before it.
+    const IN_MP_CAPABLE: usize = 20;
+    let position = match *data {
+        [MP_CAPABLE_VERSION_1, ..] => IN_MP_CAPABLE,
+        [first, flags, ..] if first >> 4 == DATA_SEQUENCE_SIGNAL && flags & HAS_MAPPING != 0 => {
+            let number = |long: u8| if flags & long == 0 { 4 } else { 8 };
+            let acknowledgment = if flags & HAS_ACKNOWLEDGMENT == 0 { 0 } else { number(LONG_ACKNOWLEDGMENT) };
+            // Subtype and flags come first. The mapping ends with a sequence number and a length.
+            2 + acknowledgment + number(LONG_MAPPING) + 6
+        }
+        _ => return None,
+    };
+    (position < length).then_some(position)
+}
+
 /// The mapping that `MP_CAPABLE` implies: a stream starts after the last bits of the hash of its sender's key (section 3.1).
 fn first_mapping(fields: &[u8]) -> Option<Mapping> {
     let (key, rest) = fields.split_first_chunk::<8>()?;
@@ -55,11 +78,6 @@ fn first_mapping(fields: &[u8]) -> Option<Mapping> {
 
 /// Section 3.3.
 fn data_sequence_signal(flags: u8, input: &[u8]) -> IResult<&[u8], MultipathOption> {
-    const HAS_ACKNOWLEDGMENT: u8 = 0x01;
-    const LONG_ACKNOWLEDGMENT: u8 = 0x02;
-    const HAS_MAPPING: u8 = 0x04;
-    const LONG_MAPPING: u8 = 0x08;
-
     let is_set = |flag: u8| flags & flag != 0;
     let lower_half = |long: u8| preceded(cond(is_set(long), be_u32), be_u32);
     let mapping = (lower_half(LONG_MAPPING), be_u32, be_u16).map(|(data_sequence, subflow_sequence, length)| Mapping {

@@ -209,7 +209,12 @@ fn clear_signatures(steps: &[Step], bytes: &mut [u8]) -> bool {
     let mut has_cleared = false;
     for (position, Step { header, bytes: own }) in steps.iter().enumerate() {
         let signature = match *header {
-            Header::Protocol(ip_number::TCP) => tcp_signature(bytes, own),
+            Header::Protocol(ip_number::TCP) => {
+                // It can cover the payload of later segments too.
+                let checksum = in_tcp_options(bytes, own, TcpOptions::multipath_checksum);
+                has_cleared |= checksum.is_some_and(|checksum| clear(bytes, checksum));
+                in_tcp_options(bytes, own, TcpOptions::signature)
+            }
             Header::Extension(ip_number::AUTHENTICATION_HEADER) => {
                 steps.get(position + 1).map(|next| own.start + BEFORE_SIGNATURE..next.bytes.start)
             }
@@ -233,10 +238,14 @@ fn clear_secrets_in_quote(quote: &mut [u8]) -> bool {
     has_cleared
 }
 
-fn tcp_signature(bytes: &[u8], segment: &Range<usize>) -> Option<Range<usize>> {
+fn in_tcp_options<'b>(
+    bytes: &'b [u8],
+    segment: &Range<usize>,
+    find: fn(TcpOptions<'b>) -> Option<Range<usize>>,
+) -> Option<Range<usize>> {
     let header = segment.start..tcp_payload(bytes, segment.clone()).start;
     let options = after(&header, TCP_HEADER);
-    Some(within(options.start, TcpOptions(bytes.get(options)?).signature()?))
+    Some(within(options.start, find(TcpOptions(bytes.get(options)?))?))
 }
 
 /// The TCP segment in an ICMP error, with whatever follows it.

@@ -5,6 +5,7 @@
 use std::ops::Range;
 
 use super::MultipathOption;
+use super::multipath::checksum_position;
 
 const END: u8 = 0;
 const NO_OPERATION: u8 = 1;
@@ -48,6 +49,20 @@ impl<'a> TcpOptions<'a> {
     pub(super) fn signature(self) -> Option<Range<usize>> {
         let signature = self.find(MD5_SIGNATURE).or_else(|| self.find(AUTHENTICATION))?;
         Some(signature.start..signature.end.min(self.0.len()))
+    }
+
+    /// Where the options have Multipath TCP's checksum of the payload, or the start of it.
+    pub(super) fn multipath_checksum(self) -> Option<Range<usize>> {
+        let mut done = 0;
+        // A segment can have several of these options.
+        loop {
+            let option = Self(self.0.get(done..)?).find(MULTIPATH)?;
+            let (start, end) = (done + option.start, done + option.end);
+            if let Some(position) = checksum_position(self.0.get(start..)?, option.len()) {
+                return Some(start + position..end.min(self.0.len()));
+            }
+            done = end;
+        }
     }
 
     pub(super) fn multipath(self) -> Option<MultipathOption> {
@@ -99,6 +114,17 @@ mod tests {
             let blocks: Vec<_> = options.selective().map(|block| (block.start, block.end)).collect();
             assert_eq!(blocks, [(256, 512)]);
         }
+    }
+
+    #[test]
+    fn finds_the_checksum_of_multipath_tcp() {
+        let checksum = |options: &[&[u8]]| TcpOptions(&options.concat()).multipath_checksum();
+        let priority = [30, 3, 0x50];
+        assert_eq!(checksum(&[&[30, 20, 0x20, 0x05], &[7; 16]]), Some(18..20));
+        assert_eq!(checksum(&[&priority, &[30, 28, 0x20, 0x0f], &[7; 24]]), Some(29..31));
+        assert_eq!(checksum(&[&[30, 24, 0x01, 0x81], &[7; 20]]), Some(22..24));
+        assert_eq!(checksum(&[&[30, 26, 0x20, 0x0f], &[7; 22], &priority]), None);
+        assert_eq!(checksum(&[&[30, 22, 0x01, 0x01], &[7; 18]]), None);
     }
 
     #[test]

@@ -15,7 +15,9 @@ mod stray;
 use std::collections::VecDeque;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{Cut, DecodeContext, LayoutMatch, Marks, MessageLayout, has_error_token};
+use kafkascope_protocol::dissect::{
+    Cut, DecodeContext, KnownSecrets, LayoutMatch, Marks, MessageLayout, has_error_token,
+};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
@@ -55,6 +57,7 @@ pub(super) struct KafkaConnection {
     /// Whether bare SASL tokens may follow.
     expects_tokens: bool,
     preceding: Preceding,
+    secrets: KnownSecrets,
     context: ConnectionContext,
     client_ids: ClientIds,
     attachment: Attachment,
@@ -212,6 +215,7 @@ impl KafkaConnection {
             early: VecDeque::new(),
             expects_tokens: false,
             preceding: Preceding::Harmless,
+            secrets: KnownSecrets::default(),
             context: ConnectionContext::default(),
             client_ids: ClientIds::default(),
             attachment: Attachment::default(),
@@ -694,6 +698,8 @@ impl KafkaConnection {
         if request.is_some_and(|request| request.capture != shared.origins.capture()) {
             shared.counters.mixed_latencies += 1;
         }
+        let masked = self.mask_echoes(shared, &fit.layout, frame.bytes);
+        let marks = fit.layout.marks.with(Marks::MASKED_ECHO, masked.is_some());
         let message = Message {
             envelope: Envelope {
                 index: shared.counters.messages,
@@ -702,7 +708,7 @@ impl KafkaConnection {
                 client: self.connection.sender(self.client),
                 broker: self.connection.sender(self.client.opposite()),
                 kind,
-                layout: fit.layout,
+                layout: MessageLayout { marks, ..fit.layout },
                 assumed_version: fit.assumed_version,
                 inferred: frame.resynced,
                 missing: frame.gap,
@@ -715,7 +721,8 @@ impl KafkaConnection {
                 IdSource::Header(id) => id,
                 IdSource::Stored(id) => self.client_ids.get(id),
             },
-            frame: frame.bytes,
+            frame: masked.as_deref().unwrap_or(frame.bytes),
+            unmasked: masked.is_some().then_some(frame.bytes),
             packets: &shared.origins.packets,
             chunks: &shared.origins.chunks,
             topics: &shared.topics,

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{
-    BrokerIdentity, ClientId, ClusterKey, Cut, Framed, Marks, MessageLayout, TopicList, TopicNames,
+    BrokerIdentity, ClientId, ClusterKey, Cut, Framed, MASK, Marks, MessageLayout, TopicList, TopicNames,
 };
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::repair::Diagnosis;
@@ -27,8 +27,11 @@ pub struct Message<'a, 'p> {
     pub envelope: Envelope<'p>,
     /// The bytes of the client id, for constructing a message. Read them with [`Message::client_id`].
     pub client_id: Option<&'a [u8]>,
-    /// The frame up to the first missing byte, starting with the four bytes of its size.
+    /// The frame up to the first missing byte, starting with the four bytes of its size. Secrets that an error message
+    /// repeats are masked in it, unless the [options](super::Options::show_secrets) show them.
     pub frame: &'a [u8],
+    /// The frame as it was sent, if that differs. It is for constructing a message: see [`Message::as_sent`].
+    pub unmasked: Option<&'a [u8]>,
     /// The packets that carried the message, including those after a gap, by number from 1.
     pub packets: &'a [u64],
     /// Where its bytes are in the capture, in stream order, including those after a gap.
@@ -178,6 +181,7 @@ pub struct OwnedMessage<'p> {
     client_id: Option<Box<[u8]>>,
     /// Empty if the frame is in a shared buffer.
     frame: Box<[u8]>,
+    unmasked: Option<Box<[u8]>>,
     shared: Option<(SharedBuffer, Range<usize>)>,
     packets: Box<[u64]>,
     chunks: Box<[Chunk]>,
@@ -192,13 +196,14 @@ impl<'p> From<&Message<'_, 'p>> for OwnedMessage<'p> {
 impl<'p> OwnedMessage<'p> {
     /// Copies a message, except for a frame that is in `buffer`.
     pub fn new(message: &Message<'_, 'p>, buffer: Option<&SharedBuffer>) -> Self {
-        let Message { envelope, client_id, frame, packets, chunks, .. } = *message;
+        let Message { envelope, client_id, frame, unmasked, packets, chunks, .. } = *message;
         // Only the frame counts for the size of the message.
         let buffer = buffer.filter(|buffer| buffer.memory() / 2 <= frame.len());
         let shared = buffer.and_then(|buffer| buffer.range_of(frame).map(|range| (buffer.clone(), range)));
         let (client_id, frame) =
             (client_id.map(Into::into), if shared.is_some() { Box::default() } else { frame.into() });
-        Self { envelope, client_id, frame, shared, packets: packets.into(), chunks: chunks.into() }
+        let unmasked = unmasked.map(Into::into);
+        Self { envelope, client_id, frame, unmasked, shared, packets: packets.into(), chunks: chunks.into() }
     }
 
     /// The buffer that the frame is in, unless it was copied.
@@ -213,14 +218,16 @@ impl<'p> OwnedMessage<'p> {
     /// The message, with the names of topics and hosts.
     pub fn borrow<'a>(&'a self, topics: &'a TopicNames, names: &'a Names) -> Message<'a, 'p> {
         let (Self { envelope, client_id, packets, chunks, .. }, frame) = (self, self.frame());
-        Message { envelope: *envelope, client_id: client_id.as_deref(), frame, packets, chunks, topics, names }
+        let (client_id, unmasked) = (client_id.as_deref(), self.unmasked.as_deref());
+        Message { envelope: *envelope, client_id, frame, unmasked, packets, chunks, topics, names }
     }
 
     /// Approximate size in memory.
     pub fn size(&self) -> usize {
         let (Self { client_id, packets, chunks, .. }, frame) = (self, self.frame());
         let client_id = client_id.as_deref().map_or(0, <[u8]>::len);
-        size_of::<Self>() + client_id + frame.len() + size_of_val(&**packets) + size_of_val(&**chunks)
+        let unmasked = self.unmasked.as_deref().map_or(0, <[u8]>::len);
+        size_of::<Self>() + client_id + frame.len() + unmasked + size_of_val(&**packets) + size_of_val(&**chunks)
     }
 }
 
@@ -257,6 +264,30 @@ impl<'a> Message<'a, '_> {
     #[inline]
     pub fn client_id(&self) -> Option<ClientId<'a>> {
         self.client_id.map(ClientId::new)
+    }
+
+    /// The message with the secrets that its error messages repeat. `tests/library/secret_owners.rs` lists who may ask.
+    #[must_use]
+    pub fn as_sent(&self) -> Self {
+        let layout = MessageLayout { marks: self.layout.marks.without(Marks::MASKED_ECHO), ..self.layout };
+        let frame = self.unmasked.unwrap_or(self.frame);
+        Self { envelope: Envelope { layout, ..self.envelope }, frame, unmasked: None, ..*self }
+    }
+
+    /// Where its frame has asterisks instead of secrets that were repeated.
+    pub fn masked_echoes(&self) -> Vec<Range<usize>> {
+        let Some(unmasked) = self.unmasked else { return Vec::new() };
+        let mut echoes = Vec::new();
+        let mut start = 0;
+        // A secret can have asterisks of its own, so differences alone wouldn't cover it.
+        for run in self.frame.chunk_by(|one, next| (*one == MASK) == (*next == MASK)) {
+            let range = start..start + run.len();
+            start = range.end;
+            if unmasked.get(range.clone()) != Some(run) {
+                echoes.push(range);
+            }
+        }
+        echoes
     }
 
     /// Origins of the bytes in [`Message::frame`].

@@ -78,11 +78,19 @@ pub struct Options {
     pub max_buffered: usize,
     /// Drop packets with invalid checksums, see [`Segments`](crate::capture::Segments).
     pub check_checksums: bool,
+    /// Leave the secrets that error messages repeat in [`Message::frame`].
+    pub show_secrets: bool,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Self { max_frame: 100 << 20, decode_as: Vec::new(), max_buffered: 256 << 20, check_checksums: false }
+        Self {
+            max_frame: 100 << 20,
+            decode_as: Vec::new(),
+            max_buffered: 256 << 20,
+            check_checksums: false,
+            show_secrets: false,
+        }
     }
 }
 

@@ -2,23 +2,24 @@
 
 use std::borrow::Cow;
 use std::fmt;
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::ValueEnum;
 use kafkascope_base::units::counted;
 use kafkascope_protocol::dissect::{
-    BatchInfo, DecodeOptions, Fault, FaultKind, MASK, Marks, Member, MessageLayout, Part, Scope, Span, Value, Visitor,
-    dissect, fits_exactly, is_client_id,
+    BatchInfo, DecodeOptions, Fault, FaultKind, MASK, Marks, Member, MessageLayout, Part, Scope, SecretSet, Span,
+    Value, Visitor, dissect, fits_exactly, is_client_id,
 };
-use kafkascope_protocol::protocol::{Catalog, FieldRole, Plan, Secret, Side, Type};
+use kafkascope_protocol::protocol::{Field, FieldRole, Plan, Secret, Side, Type};
+use kafkascope_query::filter::record::part_of;
 use kafkascope_traffic::conversation::Message;
-use regex::bytes::Regex;
 
 use super::compress::compress_to;
+use super::connect;
 use super::names::Names;
-use super::secrets::Secrets;
+use super::pseudonyms::Pseudonyms;
 
 /// What to withhold. Each level includes the previous ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
@@ -101,8 +102,11 @@ impl Withheld {
 pub struct Redactor<'p> {
     decoding: DecodeOptions<'p>,
     pub(super) level: Level,
-    pub(super) secrets: Arc<Secrets>,
+    pub(super) secrets: Arc<SecretSet>,
     pub(super) names: Arc<Names>,
+    pub(super) pseudonyms: Arc<Pseudonyms>,
+    /// The capture has records of Kafka Connect with secrets, which may be too short for `secrets`.
+    has_connect_records: bool,
     /// A redacted message may have had a secret in its own field that wasn't [learned](Redactor::learn).
     pub(super) has_seen_secret: bool,
     pub withheld: Withheld,
@@ -121,6 +125,8 @@ impl<'p> Redactor<'p> {
             level,
             secrets,
             names,
+            pseudonyms: Arc::default(),
+            has_connect_records: false,
             has_seen_secret: false,
             withheld: Withheld::default(),
             is_checking: false,
@@ -139,6 +145,30 @@ impl<'p> Redactor<'p> {
         }
     }
 
+    /// Collects the secrets of Kafka Connect in the records of a message. That decompresses all of them.
+    pub(super) fn learn_from_records(&mut self, message: &Message<'_, 'p>) {
+        if message.layout.body.is_some_and(Plan::has_records) {
+            self.has_connect_records |= connect::learn(message, self.decoding, Arc::make_mut(&mut self.secrets));
+        }
+    }
+
+    /// Whether the records of applications may have something to withhold at any level.
+    fn searches_records(&self) -> bool {
+        !self.secrets.is_empty() || self.has_connect_records
+    }
+
+    /// The replacement for a name that contains a secret. `None` if the name is kept.
+    pub(super) fn pseudonym(&mut self, name: &[u8]) -> Option<Vec<u8>> {
+        if self.secrets.find(name, 0).is_some() {
+            return Some(Arc::make_mut(&mut self.pseudonyms).of(name, &self.secrets));
+        }
+        // On a second pass, a name may be a pseudonym already.
+        if !self.is_checking && !self.secrets.is_empty() && self.pseudonyms.could_be_one(name) {
+            Arc::make_mut(&mut self.pseudonyms).reserve(name);
+        }
+        None
+    }
+
     /// Redacts a message, including the bytes after its first gap. If something can't be redacted, the message ends
     /// before it.
     pub fn redact(&mut self, message: &Message<'_, 'p>, after_gap: &mut Vec<u8>) -> Vec<u8> {
@@ -148,7 +178,8 @@ impl<'p> Redactor<'p> {
         if self.level == Level::None {
             return frame.into_owned();
         }
-        let internal_only = self.level == Level::Secrets && self.secrets.is_empty();
+        self.withheld.repeated += message.masked_echoes().len() as u64;
+        let internal_only = self.level == Level::Secrets && !self.searches_records();
         let options = DecodeOptions { internal_only, ..self.decoding.with_topics(message.topics) };
         let mut layout = message.layout;
         let may_hold_secrets = layout.context.may_hold_secrets || layout.body.is_some_and(Plan::has_secrets);
@@ -206,19 +237,6 @@ impl<'p> Redactor<'p> {
     }
 }
 
-/// Overwrites all secrets in some bytes, and returns their number.
-pub(super) fn scrub(secrets: &Secrets, bytes: &mut [u8]) -> u64 {
-    let (mut from, mut count) = (0, 0);
-    while let Some(found) = secrets.find(bytes, from) {
-        from = found.end;
-        count += 1;
-        if let Some(secret) = bytes.get_mut(found) {
-            secret.fill(MASK);
-        }
-    }
-    count
-}
-
 /// Changes a message while it is decoded.
 struct Editor<'e, 'r, 'm> {
     redactor: &'e mut Redactor<'r>,
@@ -243,6 +261,7 @@ struct Editor<'e, 'r, 'm> {
     may_have_records: bool,
     /// Records are withheld, and the message is a request in which a wrong length may have put them into a string.
     checks_strings: bool,
+    connect: connect::Records,
 }
 
 struct Buffer {
@@ -250,6 +269,8 @@ struct Buffer {
     /// Where the compressed bytes are in the buffer below.
     source: Span,
     is_changed: bool,
+    /// It had a known secret before it was changed. Few have, so the values of the others needn't be searched.
+    has_secret: bool,
 }
 
 impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
@@ -268,6 +289,7 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
             end: None,
             may_have_records: true,
             checks_strings: false,
+            connect: connect::Records::default(),
         }
     }
 
@@ -278,13 +300,18 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
         self.may_have_records = layout.body.is_none_or(|body| body.has_records() || &*body.name == "EnvelopeRequest");
         self.checks_strings =
             self.level() >= Level::Records && layout.side == Side::Request && !fits_exactly(layout, frame);
-        self.buffers.push(Buffer { bytes: frame.to_vec(), source: self.compressed, is_changed: false });
+        self.push_buffer(frame);
         let outcome = dissect::<dyn Visitor<'m>>(layout, frame, &mut self);
         if outcome.faults >= MAX_FAULTS {
             self.end_at(self.body);
         }
         self.scrub(0, u32::MAX);
         (self.buffers.pop().map(|buffer| buffer.bytes).unwrap_or_default(), self.end)
+    }
+
+    fn push_buffer(&mut self, bytes: &[u8]) {
+        let has_secret = !self.is_learning && self.redactor.secrets.find(bytes, 0).is_some();
+        self.buffers.push(Buffer { bytes: bytes.to_vec(), source: self.compressed, is_changed: false, has_secret });
     }
 
     fn level(&self) -> Level {
@@ -340,16 +367,52 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
 
     /// Overwrites known secrets in a part of the current buffer.
     fn scrub(&mut self, start: u32, end: u32) {
-        let Some(buffer) = self.buffers.last_mut().filter(|_| !self.is_learning) else { return };
+        self.scrub_with(SecretSet::mask, start, end);
+    }
+
+    fn scrub_with(&mut self, mask: fn(&SecretSet, &mut [u8]) -> u64, start: u32, end: u32) {
+        let Some(buffer) = self.buffers.last_mut().filter(|buffer| buffer.has_secret || buffer.is_changed) else {
+            return;
+        };
         let end = buffer.bytes.len().min(end as usize);
-        let count = buffer.bytes.get_mut(start as usize..end).map_or(0, |part| scrub(&self.redactor.secrets, part));
+        let count = buffer.bytes.get_mut(start as usize..end).map_or(0, |part| mask(&self.redactor.secrets, part));
         buffer.is_changed |= count > 0;
         self.redactor.withheld.repeated += count;
+    }
+
+    /// Masks the words with a secret in a value that is text. In binary data, a letter next to it may be a length.
+    fn scrub_text(&mut self, span: Span, text: &[u8]) {
+        let is_binary = |byte: &u8| byte.is_ascii_control() && !byte.is_ascii_whitespace();
+        if self.buffers.last().is_some_and(|buffer| buffer.has_secret) && !text.iter().any(is_binary) {
+            self.scrub_with(SecretSet::mask_words, span.end().saturating_sub(text.len() as u32), span.end());
+        }
+    }
+
+    /// Replaces a name that contains a secret.
+    fn disguise(&mut self, span: Span, name: &[u8]) {
+        if let Some(pseudonym) = self.redactor.pseudonym(name) {
+            self.write(span.end().saturating_sub(name.len() as u32), pseudonym);
+            self.redactor.withheld.repeated += 1;
+        }
+    }
+
+    /// Masks the secrets in a key or value of Kafka Connect.
+    fn mask_connect_secrets(&mut self, member: Member<'_>, span: Span, bytes: &[u8]) {
+        let Some(part) = part_of(member) else { return };
+        let start = span.end().saturating_sub(bytes.len() as u32);
+        for secret in self.connect.secrets_in(part, bytes, self.options.catalog) {
+            let is_masked = self.write(start + secret.start as u32, std::iter::repeat_n(MASK, secret.len()));
+            self.redactor.withheld.secrets += u64::from(is_masked);
+        }
     }
 
     /// Whether the current value is part of a record. Control records only say how a transaction ended.
     fn is_in_record(&self) -> bool {
         !self.batches.is_empty()
+    }
+
+    fn has_right_checksum(&self) -> bool {
+        self.batches.last().and_then(|batch| batch.1).is_some_and(|info| info.crc_valid)
     }
 
     /// Withholds the key or value of a record that was decoded.
@@ -452,19 +515,7 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
             let Some(buffer) = self.buffers.last() else { return };
             let range = span.end().saturating_sub(length) as usize..span.end() as usize;
             let secret = buffer.bytes.get(range).unwrap_or_default();
-            let secrets = Arc::make_mut(&mut self.redactor.secrets);
-            secrets.add(secret);
-            // A PLAIN token whose handshake wasn't captured.
-            if let [_, _, password] = *secret.splitn(4, |byte| *byte == 0).collect::<Vec<_>>() {
-                secrets.add(password);
-            }
-            for password in jaas_passwords(secret, self.options.catalog) {
-                let mut bytes = password.iter().copied();
-                let unescaped =
-                    std::iter::from_fn(|| bytes.next().filter(|byte| *byte != b'\\').or_else(|| bytes.next()));
-                secrets.add(&unescaped.collect::<Vec<_>>());
-                secrets.add(password);
-            }
+            Arc::make_mut(&mut self.redactor.secrets).add(secret);
             return;
         }
         self.redactor.has_seen_secret |= is_claims || matches!(value, Value::Withheld(_));
@@ -477,6 +528,13 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
             Value::String(Some(claims)) if is_claims => {
                 let is_changed = self.write(span.start, empty_claims(claims.len()));
                 self.redactor.withheld.secrets += u64::from(is_changed);
+            }
+            Value::Withheld(length) if is_claims => {
+                let is_changed = self.write(span.start, empty_claims(length as usize));
+                self.redactor.withheld.secrets += u64::from(is_changed);
+            }
+            // A right checksum is computed anew when its batch has been redacted.
+            Value::Withheld(_) if member.field().is_some_and(Field::is_batch_checksum) && self.has_right_checksum() => {
             }
             Value::Withheld(length) => {
                 let is_masked = self.mask(span, length);
@@ -504,6 +562,14 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
                 }
             }
             Value::Bytes(Some(bytes)) if level == Level::All => _ = self.mask(span, bytes.len() as u32),
+            Value::String(Some(name)) if level < Level::All && is_name(member) && !self.redactor.is_verifying => {
+                self.disguise(span, name)
+            }
+            Value::String(Some(text)) => self.scrub_text(span, text),
+            Value::Bytes(bytes) => {
+                self.mask_connect_secrets(member, span, bytes.unwrap_or_default());
+                self.scrub_text(span, bytes.unwrap_or_default());
+            }
             _ => {}
         }
     }
@@ -513,7 +579,7 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
             Part::Compressed(_) => self.compressed = span,
             _ if self.record_payload.is_some() => {}
             // Bytes that can't be decoded may be compressed, so searching them for secrets isn't enough.
-            _ if self.level() < Level::Records && (self.redactor.secrets.is_empty() || !self.may_have_records) => {}
+            _ if self.level() < Level::Records && !(self.redactor.searches_records() && self.may_have_records) => {}
             Part::UnknownTag(..) if self.level() < Level::Records => {}
             Part::Partial(_) => self.mask_partial_batch(span),
             Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_) => self.mask_undecoded(span, span.len),
@@ -534,7 +600,7 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
     }
 
     fn inflated(&mut self, bytes: &[u8]) {
-        self.buffers.push(Buffer { bytes: bytes.to_vec(), source: self.compressed, is_changed: false });
+        self.push_buffer(bytes);
     }
 
     fn takes_follow_up_faults(&self) -> bool {
@@ -578,15 +644,9 @@ fn empty_claims(length: usize) -> Vec<u8> {
     text
 }
 
-/// The passwords in a JAAS configuration: `Module required username="alice" password="secret";`
-fn jaas_passwords<'b>(text: &'b [u8], catalog: &Catalog) -> impl Iterator<Item = &'b [u8]> {
-    const PATTERN: &str = r#"(?-u)([^\s=;"']+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|([^\s;"']+))"#;
-    static OPTION: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(PATTERN).ok());
-    OPTION.iter().flat_map(|option| option.captures_iter(text)).filter_map(|found| {
-        let (_, [name, value]) = found.extract();
-        // Brokers list the passwords of their users as `user_alice`.
-        (catalog.is_sensitive(name) || name.starts_with(b"user_")).then_some(value)
-    })
+/// Whether a string may identify something, so that others refer to it. Sentences and JSON don't.
+fn is_name(member: Member<'_>) -> bool {
+    !matches!(member.ty(), Type::Json | Type::Jwt) && !member.field().is_some_and(Field::is_error_text)
 }
 
 /// Whether a name is part of Kafka, so it says nothing about its users. The decoder depends on some of them.

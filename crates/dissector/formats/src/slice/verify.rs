@@ -5,14 +5,13 @@ use std::io::{self, Read, Seek, SeekFrom};
 
 use kafkascope_index::MessageIndex;
 use kafkascope_pipeline::{self as pipeline, CaptureInput, Input, Part, Renderer, Report};
-use kafkascope_protocol::dissect::{FaultSummary, MASK};
+use kafkascope_protocol::dissect::{FaultSummary, MASK, SecretSet};
 use kafkascope_traffic::capture::{Captures, Damage, Reread};
 use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::topic_sources;
 
 use super::corrections::{Corrections, Objection};
 use super::inventory::{Checklist, Found};
-use super::secrets::Secrets;
 use super::{Redactor, Written, refusal};
 
 /// What a reader makes of a slice.
@@ -67,7 +66,7 @@ fn contains_secret(file: &File, redactor: &Redactor<'_>) -> io::Result<bool> {
             return Ok(true);
         }
         // A secret can continue in the next part.
-        let done = bytes.len().saturating_sub(Secrets::OVERLAP);
+        let done = bytes.len().saturating_sub(SecretSet::OVERLAP);
         bytes.drain(..done);
     }
 }

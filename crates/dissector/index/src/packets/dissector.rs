@@ -129,9 +129,12 @@ fn describe(part: &Part, fields: &Fields<'_>, plain: Option<&[u8]>, hidden: &mut
         let value = format!("differs from the bytes of #{} that were captured first", part.message);
         return packet_tree::Part { kind: Kind::Payload, name: "Conflicting bytes".into(), value, bytes };
     }
-    for visible in fields.visible(in_message) {
-        let at = |offset: u32| bytes.start + (offset - part.offset);
+    let at = |offset: u32| bytes.start + (offset - part.offset);
+    for visible in fields.visible(in_message.clone()) {
         reveal(hidden, at(visible.start)..at(visible.end));
+    }
+    for echo in fields.echoes(in_message) {
+        hide(hidden, at(echo.start)..at(echo.end));
     }
     node
 }

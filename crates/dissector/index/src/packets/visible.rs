@@ -17,7 +17,10 @@ pub(super) struct Fields<'p> {
     pub(super) number: u64,
     /// The last packet from which the message has bytes.
     pub(super) last_packet: u64,
+    /// As the packets have it.
     pub(super) frame: Vec<u8>,
+    /// Where it repeats secrets, within fields that are visible.
+    echoes: Vec<Range<usize>>,
     catalog: &'p Catalog,
     tree: Tree<'p>,
     /// The leaves of the frame in order: their bytes, their nodes, and whether they are visible.
@@ -55,7 +58,9 @@ impl<'p> Fields<'p> {
         Self {
             number: message.index,
             last_packet,
-            frame: message.frame.to_vec(),
+            // It is compared with packets, and only the names of its fields are shown.
+            frame: message.as_sent().frame.to_vec(),
+            echoes: message.masked_echoes(),
             catalog: decoding.catalog,
             tree,
             leaves,
@@ -80,6 +85,13 @@ impl<'p> Fields<'p> {
             let ((first, _, is_visible), (last, ..)) = (run.first()?, run.last()?);
             is_visible.then(|| first.start.max(bytes.start)..last.end.min(bytes.end))
         })
+    }
+
+    /// Those among some bytes of the frame that repeat a secret.
+    pub(super) fn echoes(&self, bytes: Range<u32>) -> impl Iterator<Item = Range<u32>> {
+        let earlier = self.echoes.partition_point(|echo| echo.end <= bytes.start as usize);
+        let overlapping = self.echoes.iter().skip(earlier).take_while(move |echo| echo.start < bytes.end as usize);
+        overlapping.map(move |echo| (echo.start as u32).max(bytes.start)..(echo.end as u32).min(bytes.end))
     }
 
     /// The fields of the first and the last of some bytes, such as `from size to Records`.

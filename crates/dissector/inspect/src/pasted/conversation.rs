@@ -89,7 +89,16 @@ impl<'p> Conversation<'p> {
                     client_ids.insert(envelope.connection, head(frame).and_then(|head| head.client_id));
                 }
                 let client_id = client_ids.get(&envelope.connection).copied().flatten();
-                process(&Message { envelope: *envelope, client_id, frame, packets: &[], chunks: &[], topics, names });
+                process(&Message {
+                    envelope: *envelope,
+                    client_id,
+                    frame,
+                    unmasked: None,
+                    packets: &[],
+                    chunks: &[],
+                    topics,
+                    names,
+                });
             }
         });
         MessageInput { catalog, start: None, events, jobs: NonZeroUsize::MIN, batch_outcomes: None, read }

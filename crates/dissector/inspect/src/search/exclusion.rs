@@ -255,10 +255,6 @@ impl<'p> Visitor<'p> for Survey<'_, 'p> {
         self.may_match = true;
     }
 
-    fn value_of_withheld_bytes(&mut self, _: Member<'p>, _: Value<'_>, _: Span) {
-        self.may_match = true;
-    }
-
     fn fault(&mut self, _: &Fault) {
         self.may_match = true;
     }

@@ -120,7 +120,9 @@ impl List {
     /// Writes a filter into the history, unless it may have a secret in it.
     fn keep_for_later_runs(&self, filter: &Filter, context: &Context) -> Requests {
         match &self.history {
-            Some(history) if !context.decoding.show_secrets && !filter.may_search_for_secret() => {
+            Some(history)
+                if !context.decoding.show_secrets && !filter.may_search_for_secret(context.decoding.catalog) =>
+            {
                 Effect::KeepFilter(history.clone(), filter.text.to_string()).into()
             }
             _ => Requests::none(),

@@ -174,6 +174,11 @@ impl Field {
         matches!(name.or_else(|| self.path.strip_prefix("MessageSet.Messages.")), Some("Key" | "Value"))
     }
 
+    /// Whether the field is the CRC of a record batch.
+    pub fn is_batch_checksum(&self) -> bool {
+        &*self.path == "RecordBatch.Batches.Crc"
+    }
+
     /// Whether the field is that of a [`Form::Bare`] struct.
     #[inline]
     pub fn is_bare(&self) -> bool {
@@ -282,6 +287,7 @@ impl ValuePlanBuilder {
             has_records: false,
             has_payloads: false,
             has_secrets: false,
+            has_error_texts: false,
             value_types: None,
         };
         Self { plan, types: ValueTypes::default(), members: 0 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kafkascope_protocol::protocol::{Catalog, Primitive, Schema, SchemaField, SchemaKind, TypeName, json_name};
+use kafkascope_protocol::protocol::{Catalog, Primitive, Schema, SchemaField, SchemaKind, Secret, TypeName, json_name};
 use kafkascope_protocol::select::FieldPath;
 
 use super::FieldType;
@@ -192,6 +192,38 @@ pub(in crate::filter) fn is_ambiguous(path: &FieldPath, catalog: &Catalog) -> bo
         });
     }
     parents.len() > 1
+}
+
+/// Whether a path can lead to a field of `secrets.tsv`, or to a part of a record that is named like a secret.
+pub(in crate::filter) fn may_hold_secret(path: &FieldPath, catalog: &Catalog) -> bool {
+    let in_record = record::split_path(path).map(|(_, names)| names).unwrap_or_default();
+    if catalog.is_sensitive(in_record.join(".").as_bytes()) {
+        return true;
+    }
+    // The fields of a payload have paths of their own, which follow that of the bytes that hold it.
+    let is_bytes = |field: &SchemaField| matches!(field.ty, TypeName::Primitive(Primitive::Bytes | Primitive::Raw));
+    let starts_payload = |at: &usize| {
+        let outer = FieldPath { keys: path.keys.get(at - 1..*at).unwrap_or_default().to_vec(), ..FieldPath::default() };
+        catalog.schemas().any(|schema| has_path(schema, &outer, is_bytes))
+    };
+    let last_keys = path.keys.len().saturating_sub(MAX_DEPTH).max(1)..path.keys.len();
+    last_keys.filter(starts_payload).chain([0]).any(|at| {
+        let inner = FieldPath { keys: path.keys.get(at..).unwrap_or_default().to_vec(), ..FieldPath::default() };
+        catalog.schemas().any(|schema| leads_to_secret(schema, &inner))
+    })
+}
+
+/// Whether a path is the end of that of a secret field in a schema.
+fn leads_to_secret(schema: &Schema, path: &FieldPath) -> bool {
+    Secret::fields_of(&schema.name).any(|secret| {
+        let (mut fields, mut keys) = (schema.fields.as_slice(), Vec::new());
+        for name in secret.split('.') {
+            let Some(field) = fields.iter().find(|field| *field.name == *name) else { return false };
+            keys.push(field.json.as_deref().map_or_else(|| json_name(name), str::to_owned));
+            fields = schema.members(field);
+        }
+        path.is_end_of(keys.iter().map(String::as_str))
+    })
 }
 
 /// Whether a field can contain records or a payload.

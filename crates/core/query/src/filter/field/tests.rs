@@ -16,6 +16,45 @@ fn table(header: &str) -> Vec<Vec<&'static str>> {
     rows.map(|row| row.trim_matches('|').split(" | ").map(|cell| cell.trim().trim_matches('`')).collect()).collect()
 }
 
+/// Each end of the path of each secret field, alone and in a payload, and in other spellings.
+#[test]
+fn filters_on_secret_fields_may_search_for_a_secret() {
+    use kafkascope_protocol::protocol::Secret;
+    use kafkascope_protocol::select::FieldPath;
+
+    let catalog = Catalog::builtin();
+    let may_search = |name: &str| {
+        let filter = crate::filter::Filter::parse(&format!("{name} contains x"), &catalog, &crate::zone::Zone::utc());
+        filter.map(|filter| filter.may_search_for_secret(&catalog)).map_err(|error| error.message)
+    };
+    let mut paths = std::collections::BTreeSet::new();
+    for plan in catalog.names().filter_map(|name| catalog.plan(name, catalog.versions(name).last)) {
+        FieldPath::for_each(plan, |path, field, _| {
+            if field.secret != Secret::No {
+                paths.extend((0..path.keys.len()).map(|start| path.keys[start..].join(".")));
+            }
+        });
+    }
+    assert!(paths.contains("resources.configs.value") && paths.contains("proof"));
+    let spellings = [
+        "body.resources[].configs[].value",
+        "CONFIGS.VALUE",
+        "salted_password",
+        "_authBytes.password",
+        "authBytes.pairs.token",
+        "records.value.value",
+        "value.user.password",
+        "records.headers.x-token",
+        "frame",
+    ];
+    for name in paths.iter().map(String::as_str).chain(spellings) {
+        assert_eq!(may_search(name), Ok(true), "{name}");
+    }
+    for name in ["topic", "configs.name", "tokenId", "records.value", "value.user.name", "records.headers.trace"] {
+        assert_eq!(may_search(name), Ok(false), "{name}");
+    }
+}
+
 #[test]
 fn documented_conditions_are_valid() {
     let catalog = Catalog::builtin();

@@ -71,10 +71,6 @@ impl<'p> Visitor<'p> for Withheld<'p> {
         }
     }
 
-    fn value_of_withheld_bytes(&mut self, _: Member<'p>, _: Value<'_>, span: Span) {
-        self.add(span);
-    }
-
     fn withheld(&mut self, _: Part<'static>, span: Span) {
         self.add(span);
     }

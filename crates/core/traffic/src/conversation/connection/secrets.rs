@@ -1,4 +1,4 @@
-//! What a connection contributes to the policy for secrets: its login, and its previous request.
+//! What a connection contributes to the policy for secrets: its login, its previous request, and its secrets.
 
 use kafkascope_protocol::dissect::{
     Circumstances, MAX_TOKEN, MessageLayout, SecretEvidence, find_broker_token, has_token_in_place, is_bare_token,
@@ -9,6 +9,7 @@ use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use super::KafkaConnection;
 use crate::conversation::client_id::StoredId;
 use crate::conversation::detect::Detection;
+use crate::conversation::shared::Shared;
 
 /// Whether the previous request may have had a secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,6 +40,20 @@ pub(super) fn is_broker_token(frame: &[u8]) -> bool {
 }
 
 impl KafkaConnection {
+    /// Learns the secrets of a message, and returns a masked copy of its frame if it repeats any of the connection's.
+    #[inline]
+    pub(super) fn mask_echoes<'p, S: ?Sized>(
+        &mut self,
+        shared: &Shared<'p, S>,
+        layout: &MessageLayout<'p>,
+        frame: &[u8],
+    ) -> Option<Vec<u8>> {
+        if shared.options.show_secrets || shared.only_learns_names {
+            return None;
+        }
+        self.secrets.conceal(shared.catalog, layout, frame)
+    }
+
     /// Looks for evidence that a request has a secret in an unknown place.
     #[inline]
     pub(super) fn evidence(

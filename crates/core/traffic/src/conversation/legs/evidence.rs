@@ -175,7 +175,8 @@ pub(super) struct Digest {
 
 impl Digest {
     pub(super) fn of(message: &Message<'_, '_>) -> Self {
-        let compared = message.frame.get(..message.size().min(COMPARED) as usize);
+        // The legs may have different logins, so that only one of them has a copy masked.
+        let compared = message.as_sent().frame.get(..message.size().min(COMPARED) as usize);
         let head = message.frame.first_chunk().copied().unwrap_or_default();
         Self { head, hash: compared.map(|bytes| FixedState::default().hash_one(bytes)) }
     }

@@ -15,7 +15,6 @@ use super::choice::Chosen;
 use super::fragments::Datagram;
 use super::patches::Patches;
 use super::{read, unreadable};
-use crate::slice::redact::scrub;
 use crate::slice::{Attempt, Level, Slicer};
 
 pub(super) struct Masker<'a, 'p> {
@@ -196,9 +195,9 @@ fn tls_length(data: &[u8], start: usize, payload: &Payload) -> usize {
     }
 }
 
-/// Overwrites the secrets of messages in other bytes. Returns whether there were any.
+/// Overwrites the secrets of messages in other bytes, with the host names that they are in. Returns whether there were any.
 fn scrub_copies(bytes: &mut [u8], attempt: &mut Attempt<'_, '_, '_>) -> bool {
-    let count = scrub(&attempt.redactor.secrets, bytes);
+    let count = attempt.redactor.secrets.mask_words(bytes);
     attempt.redactor.withheld.repeated += count;
     count > 0
 }

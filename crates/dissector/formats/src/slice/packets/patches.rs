@@ -76,7 +76,9 @@ impl Patches {
             let counted = (*state == State::Changed).then(|| attempt.redactor.withheld.clone());
             let message = slicer.message(number, &mut self.buffer)?;
             let redacted = attempt.redact(&message, &mut Vec::new());
-            if redacted == message.frame {
+            // The packets have these bytes, and the patch replaces what differs.
+            let sent = message.as_sent().frame;
+            if redacted == sent {
                 *state = State::Unchanged;
                 return Ok(&UNCHANGED);
             }
@@ -84,7 +86,7 @@ impl Patches {
             if let Some(counted) = counted {
                 attempt.redactor.withheld = counted;
             }
-            let patch = Patch::between(message.frame, &redacted);
+            let patch = Patch::between(sent, &redacted);
             self.keep(number, patch);
         }
         Ok(self.kept.get(&number).unwrap_or(&UNKNOWN))

@@ -6,8 +6,9 @@ use base64::Engine;
 use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 use foldhash::HashSet;
 
-/// Shorter secrets aren't looked for: they would also be found where they mean something else.
-pub(super) const MIN_LENGTH: usize = 6;
+use super::embedded::embedded_passwords;
+use crate::dissect::MASK;
+
 /// Longer secrets are looked for in parts of this length, so that searching takes the same time for all of them.
 const MAX_PART: usize = 32;
 /// Longer secrets aren't looked for in hex and base64.
@@ -17,7 +18,7 @@ const MAX_PARTS: usize = 1 << 20;
 
 /// A set of secrets that can be searched for all at once.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Secrets {
+pub struct SecretSet {
     parts: HashSet<Box<[u8]>>,
     /// The lengths of the parts as bits.
     lengths: u64,
@@ -25,27 +26,45 @@ pub(super) struct Secrets {
     starts: Vec<u64>,
 }
 
-impl Secrets {
+impl SecretSet {
+    /// Shorter secrets aren't looked for: they would also be found where they mean something else.
+    pub const MIN_LENGTH: usize = 6;
     /// Length of what has to be kept of some bytes to find secrets that continue in the next ones.
-    pub(super) const OVERLAP: usize = MAX_PART - 1;
+    pub const OVERLAP: usize = MAX_PART - 1;
 
-    pub(super) fn is_empty(&self) -> bool {
+    /// Whether there is nothing to search for.
+    pub fn is_empty(&self) -> bool {
         self.parts.is_empty()
     }
 
     /// Grows with each new secret.
-    pub(super) fn len(&self) -> usize {
+    pub fn len(&self) -> usize {
         self.parts.len()
     }
 
     /// Whether some secrets are missing because there are too many.
-    pub(super) fn is_full(&self) -> bool {
+    pub fn is_full(&self) -> bool {
         self.parts.len() >= MAX_PARTS
     }
 
+    /// Adds a secret, and the passwords that are parts of it.
+    pub fn add(&mut self, secret: &[u8]) {
+        self.add_encodings(secret);
+        // A PLAIN token whose handshake wasn't captured.
+        if let [_, _, password] = *secret.splitn(4, |byte| *byte == 0).collect::<Vec<_>>() {
+            self.add_encodings(password);
+        }
+        for password in embedded_passwords(secret).into_iter().filter_map(|range| secret.get(range)) {
+            let mut bytes = password.iter().copied();
+            let unescaped = std::iter::from_fn(|| bytes.next().filter(|byte| *byte != b'\\').or_else(|| bytes.next()));
+            self.add_encodings(&unescaped.collect::<Vec<_>>());
+            self.add_encodings(password);
+        }
+    }
+
     /// Adds a secret as it is, in hex and in base64.
-    pub(super) fn add(&mut self, secret: &[u8]) {
-        if secret.len() < MIN_LENGTH || is_filler(secret) || self.parts.contains(secret) {
+    fn add_encodings(&mut self, secret: &[u8]) {
+        if secret.len() < Self::MIN_LENGTH || is_filler(secret) || self.parts.contains(secret) {
             return;
         }
         self.add_text(secret);
@@ -76,20 +95,65 @@ impl Secrets {
     }
 
     fn add_part(&mut self, part: &[u8]) {
-        if is_filler(part) || self.is_full() {
+        if part.len() < Self::MIN_LENGTH || is_filler(part) || self.is_full() {
             return;
         }
-        let Some(hash) = hash(part) else { return };
         self.parts.insert(part.into());
         self.lengths |= 1 << part.len();
-        self.starts.resize(1 << (HASH_BITS - 6), 0);
-        if let Some(bits) = self.starts.get_mut(hash >> 6) {
-            *bits |= 1 << (hash & 63);
+        // Each connection with a login may have a set, so the table grows with it.
+        let words = (self.parts.len() * WORDS_PER_PART).next_power_of_two().clamp(MIN_WORDS, MAX_WORDS);
+        if words == self.starts.len() {
+            return set_start(&mut self.starts, part);
         }
+        self.starts = vec![0; words];
+        self.parts.iter().for_each(|part| set_start(&mut self.starts, part));
+    }
+
+    /// Overwrites all secrets in some bytes, and returns their number.
+    pub fn mask(&self, bytes: &mut [u8]) -> u64 {
+        let (mut from, mut count) = (0, 0);
+        while let Some(found) = self.find(bytes, from) {
+            from = found.end;
+            count += 1;
+            bytes.get_mut(found).unwrap_or_default().fill(MASK);
+        }
+        count
+    }
+
+    /// Like [`SecretSet::mask`], with the rest of each word. Whoever knows the topic `orders-eu` could tell the password
+    /// from `******-eu`.
+    pub fn mask_words(&self, text: &mut [u8]) -> u64 {
+        let words = self.words_with_secrets(text);
+        let count = words.len() as u64;
+        for word in words {
+            text.get_mut(word).unwrap_or_default().fill(MASK);
+        }
+        count
+    }
+
+    /// The secrets in a text, each with the characters around it that a name can have.
+    pub(super) fn words_with_secrets(&self, text: &[u8]) -> Vec<Range<usize>> {
+        let is_in_name = |byte: &&u8| byte.is_ascii_alphanumeric() || b"._-".contains(byte);
+        let mut words: Vec<Range<usize>> = Vec::new();
+        let mut from = 0;
+        while let Some(found) = self.find(text, from) {
+            from = found.end;
+            let done = words.last().map_or(0, |word| word.end);
+            if found.end <= done {
+                continue;
+            }
+            let before = text.get(done..found.start).unwrap_or_default().iter().rev().take_while(is_in_name).count();
+            let rest = text.get(found.end..).unwrap_or_default();
+            let after = rest.get(..rest.iter().take_while(is_in_name).count()).unwrap_or_default();
+            // A dot at the end of the word is that of the sentence.
+            let after = after.strip_suffix(b".").unwrap_or(after);
+            words.push(found.start - before..found.end + after.len());
+        }
+        words
     }
 
     /// Finds the first secret at or after an offset, with all secrets that overlap or follow it.
-    pub(super) fn find(&self, bytes: &[u8], from: usize) -> Option<Range<usize>> {
+    pub fn find(&self, bytes: &[u8], from: usize) -> Option<Range<usize>> {
         if self.is_empty() {
             return None;
         }
@@ -105,11 +169,11 @@ impl Secrets {
     /// The length of the longest part that starts at an offset.
     fn length_at(&self, bytes: &[u8], offset: usize) -> Option<usize> {
         let rest = bytes.get(offset..)?;
-        let hash = hash(rest)?;
+        let hash = hash(rest, self.starts.len())?;
         if self.starts.get(hash >> 6)? >> (hash & 63) & 1 == 0 {
             return None;
         }
-        let mut lengths = (MIN_LENGTH..=MAX_PART).rev().filter(|length| self.lengths >> length & 1 != 0);
+        let mut lengths = (Self::MIN_LENGTH..=MAX_PART).rev().filter(|length| self.lengths >> length & 1 != 0);
         lengths.find(|length| rest.get(..*length).is_some_and(|part| self.parts.contains(part)))
     }
 }
@@ -119,22 +183,35 @@ fn is_filler(bytes: &[u8]) -> bool {
     bytes.iter().all(|byte| matches!(byte, 0 | 0xff | b'*'))
 }
 
-const HASH_BITS: u32 = 22;
+/// Sizes of [`SecretSet::starts`].
+const WORDS_PER_PART: usize = 8;
+const MIN_WORDS: usize = 1 << 6;
+const MAX_WORDS: usize = 1 << 16;
 
-/// Hashes the first bytes. Returns `None` if there are too few.
-fn hash(bytes: &[u8]) -> Option<usize> {
+fn set_start(starts: &mut [u64], part: &[u8]) {
+    if let Some(hash) = hash(part, starts.len())
+        && let Some(bits) = starts.get_mut(hash >> 6)
+    {
+        *bits |= 1 << (hash & 63);
+    }
+}
+
+/// Hashes the first bytes to a bit in a table of so many words, a power of two. Returns `None` if there are too few.
+#[inline]
+fn hash(bytes: &[u8], words: usize) -> Option<usize> {
     /// 2^64 divided by the golden ratio.
     const FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;
-    let start = bytes.first_chunk::<MIN_LENGTH>()?.iter().fold(0, |start, byte| start << 8 | u64::from(*byte));
-    Some((start.wrapping_mul(FACTOR) >> (64 - HASH_BITS)) as usize)
+    let start =
+        bytes.first_chunk::<{ SecretSet::MIN_LENGTH }>()?.iter().fold(0, |start, byte| start << 8 | u64::from(*byte));
+    Some((start.wrapping_mul(FACTOR) >> (u64::BITS - (MAX_WORDS * 64).ilog2())) as usize & (words * 64 - 1))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn secrets(all: &[&str]) -> Secrets {
-        let mut secrets = Secrets::default();
+    fn secrets(all: &[&str]) -> SecretSet {
+        let mut secrets = SecretSet::default();
         for secret in all {
             secrets.add(secret.as_bytes());
         }
@@ -161,6 +238,13 @@ mod tests {
         }
         assert_eq!(secrets.find(b"my token-150", 0), Some(3..12));
         assert_eq!(secrets.find(b"my token-with-more", 0), Some(3..18));
+    }
+
+    #[test]
+    fn masks_whole_words() {
+        let mut text = *b"topic my.orders-eu, or orders-orders x. Not 'order' but orders.";
+        assert_eq!(secrets(&["orders", "orders x"]).mask_words(&mut text), 4);
+        assert_eq!(str::from_utf8(&text), Ok("topic ************, or ***************. Not 'order' but ******."));
     }
 
     #[test]

@@ -1,0 +1,245 @@
+//! Finds the secrets in the records in which Kafka Connect stores its configuration.
+//!
+//! The name of their topic is free, so they are recognized by their form, which Kafka's `KafkaConfigBackingStore` defines:
+//!
+//! | key | value |
+//! | --- | --- |
+//! | `connector-NAME`, `task-NAME-NUMBER` | `{"properties":{"SETTING":"VALUE",…}}` |
+//! | `session-key` | `{"key":"BASE64","algorithm":"HmacSHA256",…}` |
+//!
+//! If the worker's internal converter writes schemas, these values are the `payload` of an outer object.
+
+use std::fmt;
+use std::ops::Range;
+
+use kafkascope_protocol::dissect::{
+    DecodeOptions, Member, Part, PlainRecord, SecretSet, Span, Value, Visitor, dissect, embedded_passwords,
+};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::values::framing::RecordPart;
+use kafkascope_query::filter::record::part_of;
+use kafkascope_traffic::conversation::Message;
+use memchr::memmem;
+use serde::de::{Deserializer, MapAccess};
+use serde_json::value::RawValue;
+
+/// What the key of a record says about its value.
+#[derive(Debug, Clone, Copy)]
+enum Form {
+    Settings,
+    SessionKey,
+}
+
+/// Follows the keys and values of a message's records.
+#[derive(Debug, Default)]
+pub(super) struct Records {
+    /// That of the current record.
+    form: Option<Form>,
+}
+
+impl Records {
+    /// Takes the next key or value, and returns where it has secrets. Their bytes are the contents of JSON strings.
+    pub(super) fn secrets_in(&mut self, part: RecordPart, bytes: &[u8], catalog: &Catalog) -> Vec<Range<usize>> {
+        if part == RecordPart::Key {
+            self.form = Form::of(bytes);
+            return Vec::new();
+        }
+        self.form.take().map_or_else(Vec::new, |form| form.secrets_in(bytes, catalog))
+    }
+}
+
+impl Form {
+    fn of(key: &[u8]) -> Option<Self> {
+        if key == b"session-key" {
+            return Some(Self::SessionKey);
+        }
+        (key.starts_with(b"connector-") || key.starts_with(b"task-")).then_some(Self::Settings)
+    }
+
+    fn secrets_in(self, value: &[u8], catalog: &Catalog) -> Vec<Range<usize>> {
+        let outer = members(value);
+        let fields = named(&outer, "payload").next().map_or(outer, |payload| members(payload));
+        let secrets: Vec<&[u8]> = match self {
+            Self::SessionKey if named(&fields, "algorithm").next().is_none() => Vec::new(),
+            Self::SessionKey => named(&fields, "key").filter_map(string_contents).collect(),
+            Self::Settings => named(&fields, "properties")
+                .flat_map(members)
+                .filter_map(|(name, value)| Some(secrets_of_setting(&name, string_contents(value)?, catalog)))
+                .flatten()
+                .collect(),
+        };
+        let range = |secret: &[u8]| {
+            let start = secret.as_ptr().addr() - value.as_ptr().addr();
+            start..start + secret.len()
+        };
+        secrets.into_iter().map(range).collect()
+    }
+}
+
+/// The value of a sensitive setting, or the passwords in a URL.
+fn secrets_of_setting<'v>(name: &str, value: &'v [u8], catalog: &Catalog) -> Vec<&'v [u8]> {
+    // `${file:/secrets.properties:password}` only says where the worker finds the value.
+    let is_reference = |text: &[u8]| text.starts_with(b"${") && memchr::memchr(b'}', text) == Some(text.len() - 1);
+    let is_url = memmem::find(value, b"://").is_some() || value.starts_with(b"jdbc:");
+    let mut secrets = if catalog.is_sensitive(name.replace(['_', '-'], ".").as_bytes()) {
+        vec![value]
+    } else if !is_url {
+        Vec::new()
+    } else if value.contains(&b'\\') {
+        // Masking only a part could cut an escape sequence.
+        if embedded_passwords(&unescaped(value)).is_empty() { Vec::new() } else { vec![value] }
+    } else {
+        embedded_passwords(value).into_iter().filter_map(|password| value.get(password)).collect()
+    };
+    secrets.retain(|secret| !secret.is_empty() && !is_reference(secret));
+    secrets
+}
+
+fn string_contents(json: &[u8]) -> Option<&[u8]> {
+    json.strip_prefix(b"\"")?.strip_suffix(b"\"")
+}
+
+/// What the contents of a JSON string stand for.
+fn unescaped(contents: &[u8]) -> Vec<u8> {
+    let json = [b"\"", contents, b"\""].concat();
+    serde_json::from_slice::<String>(&json).map_or_else(|_| contents.to_vec(), String::into_bytes)
+}
+
+type Members<'j> = Vec<(String, &'j [u8])>;
+
+fn named<'j>(members: &Members<'j>, wanted: &str) -> std::vec::IntoIter<&'j [u8]> {
+    members.iter().filter(|(name, _)| name == wanted).map(|(_, value)| *value).collect::<Vec<_>>().into_iter()
+}
+
+/// The names and the JSON of an object's members, up to its first mistake. Unlike a map, this has repeated names too.
+fn members(json: &[u8]) -> Members<'_> {
+    struct Collector<'m, 'j>(&'m mut Members<'j>);
+
+    impl<'j> serde::de::Visitor<'j> for Collector<'_, 'j> {
+        type Value = ();
+
+        fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+            formatter.write_str("an object")
+        }
+
+        fn visit_map<A: MapAccess<'j>>(self, mut map: A) -> Result<(), A::Error> {
+            while let Some((name, value)) = map.next_entry::<String, &RawValue>()? {
+                self.0.push((name, value.get().as_bytes()));
+            }
+            Ok(())
+        }
+    }
+
+    let mut members = Vec::new();
+    // Anything but an object has no members.
+    let _ = serde_json::Deserializer::from_slice(json).deserialize_map(Collector(&mut members));
+    members
+}
+
+/// Adds the secrets in the records of a message to a set. Returns whether it has such records, or may have in bytes that
+/// can't be decoded.
+pub(super) fn learn<'p>(message: &Message<'_, 'p>, options: DecodeOptions<'p>, secrets: &mut SecretSet) -> bool {
+    let options = DecodeOptions { internal_only: false, ..options };
+    let mut learner = Learner { options, records: Records::default(), secrets, has_found: false };
+    dissect::<dyn Visitor<'p>>(&message.layout, message.frame, &mut learner);
+    learner.has_found
+}
+
+struct Learner<'s, 'p> {
+    options: DecodeOptions<'p>,
+    records: Records,
+    secrets: &'s mut SecretSet,
+    has_found: bool,
+}
+
+impl Learner<'_, '_> {
+    fn add(&mut self, part: RecordPart, bytes: Option<&[u8]>) {
+        let bytes = bytes.unwrap_or_default();
+        for range in self.records.secrets_in(part, bytes, self.options.catalog) {
+            let secret = bytes.get(range).unwrap_or_default();
+            self.secrets.add(secret);
+            self.secrets.add(&unescaped(secret));
+            self.has_found = true;
+        }
+    }
+}
+
+impl<'p> Visitor<'p> for Learner<'_, 'p> {
+    fn options(&self) -> Option<DecodeOptions<'p>> {
+        Some(self.options)
+    }
+
+    fn takes_plain_records(&self) -> bool {
+        true
+    }
+
+    fn plain_record(&mut self, record: &PlainRecord<'_>) {
+        self.add(RecordPart::Key, record.key);
+        self.add(RecordPart::Value, record.value);
+    }
+
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
+        if let (Some(part), Value::Bytes(bytes)) = (part_of(member), value) {
+            self.add(part, bytes);
+        }
+    }
+
+    fn part(&mut self, part: Part<'_>, _: Span) {
+        if let Part::Partial(bytes) | Part::Undecoded(bytes) | Part::Trailing(bytes) = part {
+            let has = |text: &str| memmem::find(bytes, text.as_bytes()).is_some();
+            self.has_found |= has("session-key") || has("\"properties\"") && (has("connector-") || has("task-"));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn secrets<'v>(catalog: &Catalog, key: &str, value: &'v str) -> Vec<&'v str> {
+        let mut records = Records::default();
+        records.secrets_in(RecordPart::Key, key.as_bytes(), catalog);
+        let ranges = records.secrets_in(RecordPart::Value, value.as_bytes(), catalog);
+        ranges.into_iter().map(|range| &value[range]).collect()
+    }
+
+    const SETTINGS: &str = r#"{"properties":{"connection.user":"app","connection.password":"a\"b","ssl.key.password":null,
+        "API_KEY":"c","connection.uri":"mongodb://app:d@db","query":"select * from t where user_id=1",
+        "database.password":"${file:/secrets:db}","connection.password":"e"}}"#;
+
+    #[test]
+    fn finds_secrets_only_in_the_forms_of_connect() {
+        let catalog = &Catalog::builtin();
+        let expected = [r#"a\"b"#, "c", "d", "e"];
+        assert_eq!(secrets(catalog, "connector-jdbc", SETTINGS), expected);
+        assert_eq!(secrets(catalog, "task-jdbc-0", &format!(r#"{{"schema":{{}},"payload":{SETTINGS}}}"#)), expected);
+        let session = r#"{"key":"c2VjcmV0","algorithm":"HmacSHA256","creation-timestamp":1}"#;
+        assert_eq!(secrets(catalog, "session-key", session), ["c2VjcmV0"]);
+        for (key, value) in [
+            ("order-1", SETTINGS),
+            ("session-key", r#"{"key":"basket"}"#),
+            ("task-1", r#"{"password":"mine"}"#),
+            ("connector-x", "[1]"),
+        ] {
+            assert_eq!(secrets(catalog, key, value), [""; 0], "{key}");
+        }
+    }
+
+    #[test]
+    fn masking_keeps_any_json_valid() {
+        let catalog = &Catalog::builtin();
+        let mut random = fastrand::Rng::with_seed(1);
+        for _ in 0..5000 {
+            let mut value = SETTINGS.as_bytes().to_vec();
+            for _ in 0..random.usize(..4) {
+                value[random.usize(..SETTINGS.len())] = b"\\\"{}:,=@ ;'"[random.usize(..11)];
+            }
+            let is_valid = |json: &[u8]| serde_json::from_slice::<serde_json::Value>(json).is_ok();
+            let was_valid = is_valid(&value);
+            for range in Form::Settings.secrets_in(&value.clone(), catalog) {
+                value[range].fill(b'*');
+            }
+            assert!(is_valid(&value) || !was_valid, "{}", String::from_utf8_lossy(&value));
+        }
+    }
+}
