@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
+use kafkascope_base::threads::Refused;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Cut, MessageLayout, TopicNames};
 use kafkascope_traffic::capture::{Captures, Reread};
@@ -154,7 +155,11 @@ impl Capture {
         }
         let path = path.as_ref();
         let keys = self.keys.get_or_insert_default();
-        keys.add_file(path).map_err(|source| Error::KeyLog { path: path.to_owned(), source })?;
+        keys.add_file(path).map_err(|error| match error.downcast::<Refused>() {
+            // A pipe is read on a thread of its own.
+            Ok(refused) => refused.into(),
+            Err(source) => Error::KeyLog { path: path.to_owned(), source },
+        })?;
         Ok(self)
     }
 

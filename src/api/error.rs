@@ -3,6 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 
+use kafkascope_base::threads::Refused;
 use kafkascope_protocol::encode::EncodeError;
 use kafkascope_traffic::capture::{Damage, OpenError};
 
@@ -90,6 +91,12 @@ pub enum Error {
         /// The cause.
         source: io::Error,
     },
+}
+
+impl From<Refused> for Error {
+    fn from(Refused(source): Refused) -> Self {
+        Self::System { source }
+    }
 }
 
 impl From<EncodeError> for Error {

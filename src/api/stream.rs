@@ -6,6 +6,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::{self, JoinHandle};
 use std::{io, panic, vec};
 
+use kafkascope_base::threads;
 use kafkascope_pipeline::Summary;
 
 use super::Error;
@@ -33,7 +34,8 @@ impl<T: Send + 'static> Stream<T> {
         let (sender, parts) = sync_channel(BACKLOG);
         let is_dropped = Arc::default();
         let is_done = Arc::clone(&is_dropped);
-        let thread = thread::Builder::new().name("kafkascope".to_owned()).spawn(move || read(sender, is_done));
+        let read = move || threads::catch(|| read(sender, is_done))?;
+        let thread = thread::Builder::new().name("kafkascope".to_owned()).spawn(read);
         let thread = Some(thread.map_err(|source| Error::System { source })?);
         Ok(Self { parts, current: Vec::new().into_iter(), thread, is_dropped, summary: None })
     }

@@ -22,4 +22,6 @@ mod refusals;
 #[path = "../corpus/saving.rs"]
 mod saving;
 mod secret_owners;
+#[cfg(target_os = "linux")]
+mod threads;
 mod tour;

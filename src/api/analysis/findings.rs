@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use kafkascope_base::threads;
 use kafkascope_findings::{self as findings, Basis};
 use kafkascope_report::findings::{Examination, Only, diagnostic, examine};
 
@@ -66,7 +67,7 @@ pub enum Severity {
 
 impl Report {
     pub(super) fn new(question: Question, only: &Only) -> Result<Self, Error> {
-        let examination = question.ask(|_| {}, |input, decoding| examine(input, only, decoding));
+        let examination = threads::catch(|| question.ask(|_| {}, |input, decoding| examine(input, only, decoding)))?;
         let Examination { findings, verdict, closing, description } =
             examination.map_err(|source| Error::System { source })?;
         Ok(Self {
