@@ -28,7 +28,7 @@ use self::encryption::Budget;
 pub use self::file::{Redirect, SettingsFile};
 pub use self::key::Setting;
 pub use self::locations::Application;
-use self::login::Login;
+use self::login::{Login, Mechanism};
 use self::properties::Properties;
 pub use self::sources::{Sources, unused_key};
 use super::address::Address;
@@ -50,7 +50,7 @@ pub struct ClientConfig {
     pub has_client_certificate: bool,
     /// What the user should know, such as that host names aren't verified.
     pub warnings: Vec<String>,
-    /// The stores, certificates and keys that were read.
+    /// The stores, certificates, keys and files of profiles that were read.
     pub files: Vec<PathBuf>,
     /// Only [`ClientConfig::read_with_login`] reads it.
     pub(crate) login: Option<Login>,
@@ -73,7 +73,9 @@ impl ClientConfig {
 
     /// Like [`ClientConfig::read`], with the user and the password, and without the bootstrap servers.
     pub fn read_with_login(sources: &Sources<'_>) -> Result<Self, String> {
-        Self::read_for(Purpose::Asking, sources)
+        let mut config = Self::read_for(Purpose::Asking, sources)?;
+        config.files.extend(sources.application.iter().flat_map(|found| found.files()).map(|file| file.path.clone()));
+        Ok(config)
     }
 
     fn read_for(purpose: Purpose, sources: &Sources<'_>) -> Result<Self, String> {
@@ -85,11 +87,7 @@ impl ClientConfig {
         let read = || {
             let (properties, alternative) = file.properties()?;
             let read = |properties: &Properties| {
-                let mut merged = sources.merge(properties);
-                if purpose == Purpose::Asking {
-                    login::add_prefixed(&mut merged, file);
-                }
-                Self::from_properties(&merged, purpose, folder, Budget::FULL)
+                Self::from_properties(&sources.merge(properties), purpose, folder, Budget::FULL)
             };
             let mut config =
                 read(&properties).or_else(|error| alternative.and_then(|other| read(&other).ok()).ok_or(error))?;
@@ -99,6 +97,12 @@ impl ClientConfig {
             Ok(config)
         };
         read().map_err(|cause: String| format!("{name}: {cause}"))
+    }
+
+    /// The token with the password, if asking a broker sends that in clear text.
+    pub fn unencrypted_token(&self) -> Option<String> {
+        let login = self.login.as_ref()?;
+        (login.mechanism == Mechanism::Plain && !self.connector.has_tls()).then(|| login.plain_token())
     }
 
     /// The protocol between the client and the proxy.

@@ -52,6 +52,12 @@ pub(super) const NAMES: [&str; 31] = [
     "tls-configuration-name",
 ];
 
+pub(super) const JAAS: &str = "sasl.jaas.config";
+pub(super) const USERNAME: &str = "sasl.username";
+pub(super) const PASSWORD: &str = "sasl.password";
+/// Only asking a broker for topic names uses these. `-X` can't give them, because the process list would show them.
+const LOGIN: [&str; 3] = [JAAS, USERNAME, PASSWORD];
+
 /// A key that the proxy uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Key<'k> {
@@ -66,7 +72,7 @@ pub(crate) struct Key<'k> {
 impl<'k> Key<'k> {
     /// Takes the key of a property or the name of an environment variable.
     pub(crate) fn parse(text: &'k str) -> Option<Self> {
-        if let Some(name) = NAMES.into_iter().find(|name| *name == text) {
+        if let Some(name) = all_names().find(|name| *name == text) {
             return Some(Self { name: without_alias(name), prefixed: None, profiles: None });
         }
         let (profiles, text) = match text.strip_prefix('%').and_then(|rest| rest.split_once('.')) {
@@ -88,9 +94,13 @@ impl<'k> Key<'k> {
             "springconfigimport" | "quarkusconfiglocations" => IMPORT,
             "springcloudstreamkafkabinderbrokers" | "springcloudstreamkafkastreamsbinderbrokers" => BOOTSTRAP,
             _ if !letters.contains("kafka") && !letters.starts_with("mp") => return None,
-            _ => NAMES.into_iter().find(has_name)?,
+            _ => all_names().find(has_name)?,
         };
         Some(Self { name: without_alias(name), prefixed: Some(text), profiles })
+    }
+
+    pub(crate) fn is_login(&self) -> bool {
+        LOGIN.contains(&self.name)
     }
 
     /// The same for all spellings of a key. Of those, a client uses the one with the highest precedence.
@@ -114,10 +124,8 @@ pub(crate) fn is_own(key: &str) -> bool {
     NAMES.contains(&key)
 }
 
-/// Whether a key is a framework's spelling of a name, for any profile.
-pub(super) fn is_prefixed(key: &str, name: &str) -> bool {
-    let key = key.strip_prefix('%').and_then(|rest| rest.split_once('.')).map_or(key, |(_profiles, key)| key);
-    letters(key).strip_suffix(&letters(name)).is_some_and(is_prefix)
+fn all_names() -> impl Iterator<Item = &'static str> {
+    NAMES.into_iter().chain(LOGIN)
 }
 
 /// `KEY` for `KEY[0]`, and for Spring's variable `KEY_0`.
@@ -149,7 +157,7 @@ pub(crate) fn letters(text: &str) -> String {
 
 /// A name, and then its alias if it has one.
 pub(super) fn spellings(name: &str) -> impl Iterator<Item = &'static str> {
-    NAMES.into_iter().filter(move |other| without_alias(other) == name)
+    all_names().filter(move |other| without_alias(other) == name)
 }
 
 fn without_alias(name: &'static str) -> &'static str {

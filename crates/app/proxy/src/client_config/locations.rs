@@ -32,6 +32,8 @@ pub struct Application {
     pub(super) unread: Vec<(Role, String)>,
     /// The command runs a Spring Boot jar, so no script or test can add settings.
     pub(super) is_complete: bool,
+    /// No client is involved that could choose other profiles than the given file does.
+    pub(super) has_no_client: bool,
 }
 
 pub(super) struct Found {
@@ -70,6 +72,13 @@ impl Application {
     pub fn around(given: Option<&SettingsFile>) -> Self {
         let find = |_| Self::find(given, &Launch::default(), &Placeholders::new(&[], &[], false));
         given.filter(|file| !file.has_own_keys()).map(find).unwrap_or_default()
+    }
+
+    /// The files of the given one's profiles, for connecting with its settings ourselves.
+    pub fn beside(given: Option<&SettingsFile>) -> Self {
+        let mut files = Self::around(given).files;
+        files.retain(|found| found.role == Role::Given && found.profile.is_some());
+        Self { files, has_no_client: true, ..Self::default() }
     }
 
     pub(crate) fn find(given: Option<&SettingsFile>, launch: &Launch, command: &Placeholders<'_>) -> Self {

@@ -5,12 +5,9 @@ use std::fmt;
 use std::iter::Peekable;
 use std::str::Chars;
 
+use super::key::{JAAS, PASSWORD, USERNAME};
 use super::properties::Properties;
-use super::{SettingsFile, key};
 
-const JAAS: &str = "sasl.jaas.config";
-const USERNAME: &str = "sasl.username";
-const PASSWORD: &str = "sasl.password";
 const SUPPORTED: &str = "kafkascope only logs in with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512";
 
 /// How a client logs in.
@@ -68,25 +65,16 @@ impl Login {
         };
         Ok(Self { mechanism, user: user.to_owned(), password: password.to_owned(), is_token: false })
     }
+
+    /// What PLAIN sends (RFC 4616).
+    pub(crate) fn plain_token(&self) -> String {
+        format!("\0{}\0{}", self.user, self.password)
+    }
 }
 
 impl fmt::Debug for Login {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Login").field("mechanism", &self.mechanism).finish_non_exhaustive()
-    }
-}
-
-/// Adds the logins that a file has under the prefixes of frameworks. Of several, none is guessed: it could be the
-/// password of another cluster.
-pub(super) fn add_prefixed(properties: &mut Properties, file: &SettingsFile) {
-    for name in [JAAS, USERNAME, PASSWORD] {
-        let mut settings = file.settings().filter(|(written, _)| key::is_prefixed(written, name));
-        let Some((_, first)) = settings.next() else { continue };
-        if settings.any(|(_, other)| other != first) {
-            properties.doubt(name, format!("{name} has several values; give a file with only one"));
-        } else if properties.raw(name).is_none() {
-            properties.set(name, first.clone());
-        }
     }
 }
 

@@ -1,8 +1,8 @@
-//! Decides which settings of a framework's files apply, by Spring's profiles and its order of files.
+//! Decides which settings of a framework's files apply, by its profiles and Spring's order of files.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::key::{self, ACTIVE};
+use super::key::{self, ACTIVE, PARENT, PROFILE};
 use super::locations::Role;
 use super::placeholders::Placeholders;
 use super::{Setting, SettingsFile, Sources};
@@ -125,12 +125,28 @@ impl Profiles {
         let names = |list: &str| -> Option<Vec<String>> {
             Some(known.expand(list)?.split(',').map(str::trim).filter(|it| !it.is_empty()).map(Into::into).collect())
         };
-        let chosen = sources.options.iter().rfind(|(key, _)| key::letters(key) == key::letters(ACTIVE));
+        let option = |name: &str| {
+            let chosen = sources.options.iter().rfind(|(key, _)| key::letters(key) == key::letters(name));
+            chosen.map(|(_, list)| list.as_str())
+        };
+        let chosen = option(ACTIVE);
         if chosen.is_none() && sources.has_hidden_profiles && !sources.is_complete() {
             return None;
         }
-        let chosen = chosen.map(|(_, list)| list.as_str()).or_else(|| known.of_command(ACTIVE));
-        let active = chosen.or_else(|| sources.is_complete().then(|| get(ACTIVE).unwrap_or_default()))?;
+        // Without a client, it isn't known what the variables in placeholders are.
+        let written = |name: &str| get(name).filter(|list| !list.is_empty() && !list.contains("${"));
+        let has_no_client = sources.application.is_some_and(|application| application.has_no_client);
+        let active = if let Some(list) = chosen.or_else(|| known.of_command(ACTIVE)) {
+            list.to_owned()
+        } else if sources.is_complete() {
+            get(ACTIVE).unwrap_or_default().to_owned()
+        } else if let Some(list) = written(ACTIVE).filter(|_| has_no_client) {
+            list.to_owned()
+        } else {
+            // Quarkus names the files of its profiles as Spring does.
+            let of_quarkus = |name| option(name).or_else(|| written(name));
+            format!("{},{}", of_quarkus(PARENT).unwrap_or_default(), of_quarkus(PROFILE)?)
+        };
         included.extend(known.of_command(INCLUDE));
         included.reverse();
         let mut waiting = names(&format!("{},{active}", included.join(",")))?;

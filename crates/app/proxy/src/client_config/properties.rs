@@ -82,6 +82,10 @@ impl Properties {
         self.values.insert(key.to_owned(), value);
     }
 
+    pub(super) fn remove(&mut self, key: &str) {
+        self.values.remove(key);
+    }
+
     /// Makes it an error to use a key.
     pub(super) fn doubt(&mut self, key: &str, why: String) {
         self.doubts.insert(key.to_owned(), why);

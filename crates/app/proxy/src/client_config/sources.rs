@@ -36,7 +36,7 @@ pub struct Sources<'s> {
 /// A warning if the proxy has no use for a key that it was given.
 pub fn unused_key(key: &str) -> Option<String> {
     let text = || format!("-X {} is ignored: the proxy doesn't use it{}", sanitize(key), did_you_mean(key, NAMES));
-    Key::parse(key).is_none().then(text)
+    Key::parse(key).is_none_or(|key| key.is_login()).then(text)
 }
 
 #[derive(Clone, Copy)]
@@ -128,12 +128,13 @@ impl Merger<'_> {
         let variables = variables.filter(|entry| entry.key.prefixed.is_some());
         let mut claims = Vec::new();
         // Clients that read Kafka's own keys don't read variables, which may then be about another cluster.
-        if entries.iter().all(|entry| entry.key.prefixed.is_some()) {
+        if entries.iter().all(|entry| entry.key.prefixed.is_some() || entry.key.is_login()) {
             entries.extend(variables);
         } else {
             claims.extend(variables.map(|entry| self.claim(&entry, None)));
         }
-        let options: Vec<_> = known(pairs(&self.sources.options), |_| Rank::Argument(usize::MAX)).collect();
+        let options = known(pairs(&self.sources.options), |_| Rank::Argument(usize::MAX));
+        let options: Vec<_> = options.filter(|entry| !entry.key.is_login()).collect();
         let undecided = self.apply_profiles(&mut entries, &options);
         entries.sort_by_key(|entry| (entry.rank, entry.key.prefixed.is_some()));
         let highest: BTreeMap<_, _> = entries.iter().map(|entry| (entry.key.identity(), entry.rank)).collect();
@@ -142,7 +143,7 @@ impl Merger<'_> {
         claims.extend(own.map(|entry| self.claim(entry, None)));
         entries.retain(|entry| highest.get(&entry.key.identity()) == Some(&entry.rank));
 
-        let mut merged = file.clone();
+        let mut merged = self.without_other_profiles(file);
         claims.extend(self.add_entries(&mut merged, &entries));
         let may_apply = |entry: &Entry<'_>| highest.get(&entry.key.identity()) < Some(&Rank::Variable);
         claims.extend(self.claims_of_other_files(may_apply));
@@ -170,6 +171,24 @@ impl Merger<'_> {
             merged.doubt(PROTOCOL, format!("cannot tell whether {key} applies; add -X {PROTOCOL}=VALUE"));
         }
         merged
+    }
+
+    /// A file's properties are those of all its documents, but even Kafka's own keys only count in those that apply.
+    fn without_other_profiles(&self, file: &Properties) -> Properties {
+        let mut applying = file.clone();
+        for key in file.keys().filter(|key| Key::parse(key).is_some_and(|key| key.prefixed.is_none())) {
+            let applies = |setting: &&FileSetting<'_>| {
+                setting.key == key && setting.file.is_none() && setting.standing == Standing::Applies
+            };
+            match self.settings.iter().find(applies) {
+                None => applying.remove(key),
+                Some(setting) if file.raw(key) != Some(setting.value.trim_matches(|c| c <= ' ')) => {
+                    applying.set(key, setting.value.to_owned());
+                }
+                Some(_) => {}
+            }
+        }
+        applying
     }
 
     /// Reports files that weren't read, and clients that may rely on Spring's default.
@@ -233,7 +252,7 @@ impl Merger<'_> {
                 written.clone()
             });
             if entry.key.prefixed.is_some() || self.sources.environment.is_some() {
-                let doubt = format!("{first} and {written} differ; choose with -X {name}=VALUE");
+                let doubt = format!("{first} and {written} differ; {}", how_to_choose(entry.key));
                 claims.push(self.claim(entry, Some(doubt)));
             }
         }
@@ -247,7 +266,7 @@ impl Merger<'_> {
         others.extend(named.filter(|it| it.key.name == BOOTSTRAP).map(|it| (Entry { file, ..it }, Standing::Likely)));
         let mut claims = Vec::new();
         for (entry, standing) in others.iter().filter(|(entry, _)| may_apply(entry)) {
-            let differs = format!("{} differs; choose with -X {}=VALUE", entry.origin(), entry.key.name);
+            let differs = format!("{} differs; {}", entry.origin(), how_to_choose(entry.key));
             let doubt = match standing {
                 Standing::Applies => continue,
                 Standing::DependsOnProfile => {
@@ -293,7 +312,8 @@ impl Merger<'_> {
     /// The value as a framework passes it to the client.
     fn value(&self, entry: &Entry<'_>) -> String {
         let value = entry.value.trim();
-        if entry.key.prefixed.is_none() {
+        // A placeholder could stand for the password of another profile.
+        if entry.key.prefixed.is_none() || entry.key.is_login() {
             return value.to_owned();
         }
         let value =
@@ -312,6 +332,14 @@ impl Merger<'_> {
         let schemes = ["file://", "file:", "classpath:/", "classpath:"];
         let path = schemes.iter().find_map(|scheme| value.strip_prefix(scheme));
         path.filter(|_| entry.key.name.ends_with(".location")).unwrap_or(&value).to_owned()
+    }
+}
+
+fn how_to_choose(key: Key<'_>) -> String {
+    if key.is_login() {
+        "give a file with only one login".to_owned()
+    } else {
+        format!("choose with -X {}=VALUE", key.name)
     }
 }
 

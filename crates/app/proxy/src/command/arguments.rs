@@ -168,7 +168,7 @@ fn assignment(text: &str, from: usize) -> (usize, Meaning) {
 /// Whether more than a value follows a key, as in `sh -c 'KEY=VALUE program'`. Paths and passwords can look like that.
 fn is_script(key: Key<'_>, tail: &str) -> bool {
     let has_words = |item: &str| item.trim().contains(|c: char| c.is_whitespace() || ";&|".contains(c));
-    key.prefixed.is_some() && !key.name.starts_with("ssl.") && tail.split(',').any(has_words)
+    key.prefixed.is_some() && !key.name.starts_with("ssl.") && !key.is_login() && tail.split(',').any(has_words)
 }
 
 #[cfg(test)]

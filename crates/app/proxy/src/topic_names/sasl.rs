@@ -27,7 +27,7 @@ pub(super) fn log_in(connection: &mut Connection<'_>, login: &Login, offered: &O
     choose_mechanism(connection, handshake_version, login.mechanism)?;
     let mut send = |token: &str| authenticate(connection, version, login.mechanism, token);
     let hash = match login.mechanism {
-        Mechanism::Plain => return send(&format!("\0{}\0{}", login.user, login.password)).map(drop),
+        Mechanism::Plain => return send(&login.plain_token()).map(drop),
         Mechanism::ScramSha256 => &scram::SHA_256,
         Mechanism::ScramSha512 => &scram::SHA_512,
     };

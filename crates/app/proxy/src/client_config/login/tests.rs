@@ -2,11 +2,12 @@ use std::fmt::Write;
 use std::path::Path;
 
 use super::*;
-use crate::client_config::{ClientConfig, Sources};
+use crate::client_config::{Application, ClientConfig, SettingsFile, Sources};
 
 fn read(name: &str, text: &str) -> Result<(String, String), String> {
     let file = SettingsFile::parse(Path::new(name), text.into())?;
-    let config = ClientConfig::read_with_login(&Sources { file: Some(&file), ..Sources::default() })?;
+    let application = Some(&Application::beside(Some(&file)));
+    let config = ClientConfig::read_with_login(&Sources { file: Some(&file), application, ..Sources::default() })?;
     let login = config.login.unwrap();
     assert!(!format!("{login:?}").contains(&login.password));
     Ok((login.user, login.password))
@@ -30,7 +31,81 @@ fn reads_the_logins_of_java_librdkafka_and_spring() {
                   sasl.jaas.config: a.B required username='alice' password='p;w= d';\n";
     assert_eq!(read("application.yml", spring), expected);
     let second = format!("{spring}  admin.properties.sasl.jaas.config: a.B required username=b password=c;");
-    assert!(read("application.yml", &second).unwrap_err().contains("several values"));
+    assert!(read("application.yml", &second).unwrap_err().contains("give a file with only one login"));
+}
+
+/// The user of the login, or the error. Lines are separated by `|`, and `@NAME` stands for a login of that user.
+fn user_of(path: &Path, lines: &str) -> String {
+    read(path.to_str().unwrap(), &with_logins(lines)).map_or_else(|error| error, |(user, _)| user)
+}
+
+fn with_logins(lines: &str) -> String {
+    let line = |line: &str| match line.split_once('@') {
+        Some((start, user)) => format!("{start}a.B required username={user} password=hunter2;\n"),
+        None => format!("{line}\n"),
+    };
+    lines.split('|').map(line).collect()
+}
+
+const QUARKUS: &str = "kafka.security.protocol=SASL_PLAINTEXT|kafka.sasl.mechanism=PLAIN";
+const SPRING: &str = "spring.kafka.security.protocol=SASL_PLAINTEXT|spring.kafka.properties.sasl.mechanism=PLAIN";
+
+#[test]
+fn quarkus_logs_in_with_its_active_profile() {
+    let logins = "%prod.kafka.sasl.jaas.config=@prod|%dev,test.kafka.sasl.jaas.config=@dev";
+    for (lines, expected) in [
+        ("quarkus.profile=dev", "dev"),
+        ("quarkus.profile=prod|kafka.sasl.jaas.config=@base", "prod"),
+        ("quarkus.profile=other|kafka.sasl.jaas.config=@base", "base"),
+        ("quarkus.profile=prod,test", "dev"),
+        ("quarkus.profile=other|quarkus.config.profile.parent=prod", "prod"),
+        ("quarkus.profile=other", "in the file of --client-config"),
+        (
+            "quarkus.profile=other|%prod.kafka.sasl.username=a|%prod.kafka.sasl.password=b",
+            "in the file of --client-config",
+        ),
+        ("kafka.sasl.jaas.config=@base", "add -X quarkus.profile=NAME, or PARENT,NAME if it has one"),
+    ] {
+        let user = user_of(Path::new("missing/application.properties"), &format!("{QUARKUS}|{logins}|{lines}"));
+        assert!(user.ends_with(expected) && !user.contains("hunter2"), "{lines}: {user}");
+    }
+}
+
+#[test]
+fn spring_logs_in_with_its_active_profile() {
+    for key in ["spring.kafka.properties.sasl.jaas.config", "sasl.jaas.config"] {
+        let document = |name: &str| format!("#---|spring.config.activate.on-profile={name}|{key}=@{name}");
+        for (lines, expected) in [
+            ("spring.profiles.active=dev".to_owned(), "dev"),
+            ("spring.profiles.active=all|spring.profiles.group.all=prod".to_owned(), "prod"),
+            (format!("spring.profiles.active=other|{key}=@base"), "base"),
+            ("spring.profiles.active=other".to_owned(), "in the file of --client-config"),
+            ("spring.profiles.active=${PROFILE:prod}".to_owned(), "-X spring.profiles.active=NAME"),
+            (format!("{key}=@base"), "-X spring.profiles.active=NAME"),
+        ] {
+            let text = format!("{SPRING}|{lines}|{}|{}", document("dev"), document("prod"));
+            let user = user_of(Path::new("missing/application.properties"), &text);
+            assert!(user.ends_with(expected) && !user.contains("hunter2"), "{key}, {lines}: {user}");
+        }
+    }
+}
+
+#[test]
+fn only_the_file_of_the_active_profile_is_read() {
+    for (settings, active, key) in [
+        (SPRING, "spring.profiles.active", "spring.kafka.properties.sasl.jaas.config"),
+        (QUARKUS, "quarkus.profile", "kafka.sasl.jaas.config"),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        for name in ["dev", "prod"] {
+            let path = folder.path().join(format!("application-{name}.properties"));
+            std::fs::write(path, with_logins(&format!("{key}=@{name}"))).unwrap();
+        }
+        for (profile, expected) in [("dev", "dev"), ("other", "base")] {
+            let lines = format!("{settings}|{active}={profile}|{key}=@base");
+            assert_eq!(user_of(&folder.path().join("application.properties"), &lines), expected, "{lines}");
+        }
+    }
 }
 
 #[test]
