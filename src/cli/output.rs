@@ -3,15 +3,16 @@
 //! Standard output, the files of `-o` and `-w`, and the pages in a folder all pass [`Destination::new`], which has the
 //! guards.
 
-mod encoded;
 mod style;
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::bail;
+use kafkascope_formats::encoded_capture;
 use kafkascope_live::{Recorder, Ring};
 use kafkascope_os::files::{self, Readers, Replace, find_same};
+use kafkascope_traffic::pcapng::SLICED_FROM_FILES_COMMENT;
 
 pub(super) use self::style::Style;
 use super::exit::End;
@@ -64,9 +65,9 @@ impl Destination {
         let replace = match origin {
             _ if guards.is_forced => Replace::Anything,
             Origin::Recorded => Replace::Nothing,
-            Origin::Sliced => Replace::Captures,
-            Origin::Encoded if path.is_some_and(encoded::is_written_by_encode) => Replace::Captures,
-            Origin::Results | Origin::Proxied | Origin::Encoded => Replace::Results,
+            Origin::Sliced => Replace::Marked(SLICED_FROM_FILES_COMMENT),
+            Origin::Encoded => Replace::Marked(encoded_capture::FILE_COMMENT),
+            Origin::Results | Origin::Proxied => Replace::Results,
         };
         if let Some(path) = path {
             replace.check(path)?;

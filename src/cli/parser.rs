@@ -198,7 +198,6 @@ fn own_help(command: &str, option: &str) -> Option<&'static str> {
         ("records", "filter") => Some("Only records that match FILTER: key=user-42"),
         ("records", "verbose") => Some("Print whole lines, with timestamps and headers"),
         ("live" | "proxy", "force") => Some("Overwrite the file of -w, or a capture or key log with -o"),
-        ("slice", "force") => Some("Overwrite a file even if it is a key log or an archive"),
         ("list", "verbose") => Some("With --fields on a terminal, don't shorten long values"),
         ("live" | "proxy", "verbose") => Some("With --records, also print timestamps and headers"),
         _ => None,

@@ -22,6 +22,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use crate::live::script;
+use crate::outputs::commands;
 use crate::{encoded, frame, outputs};
 
 /// A command that is still running after this time hangs.
@@ -146,16 +147,6 @@ fn pipelined(request: &[u8], response: &[u8], exchanges: i32) -> Vec<u8> {
         }
     }
     capture.bytes
-}
-
-/// The commands without subcommands, by the words that name them.
-fn commands() -> Vec<(String, clap::Command)> {
-    let root = kafkascope::cli::declaration();
-    let all = root.get_subcommands().flat_map(|command| [command].into_iter().chain(command.get_subcommands()));
-    let named = all
-        .filter(|command| !command.has_subcommands())
-        .map(|command| (command.get_bin_name().unwrap().trim_start_matches("kafkascope ").to_owned(), command.clone()));
-    named.filter(|(name, _)| !name.split(' ').any(|word| word == "help")).collect()
 }
 
 fn takes(command: &clap::Command, option: &str) -> bool {

@@ -9,6 +9,7 @@ use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
 use crate::live::interrupt;
+use crate::outputs::commands;
 use kafkascope_testing::{project_path, sample_path};
 use tempfile::{TempDir, tempdir};
 
@@ -85,15 +86,34 @@ fn finish(mut child: Child) -> Output {
     Output { stdout, ..child.wait_with_output().unwrap() }
 }
 
+/// What a command needs to get as far as its output. None if it never writes to `-o`.
+fn arguments_to_write(command: &str) -> Option<&'static str> {
+    Some(match command {
+        "open" => return None,
+        "list" | "packets" | "show" | "records" | "export" | "stats" | "describe" | "check" | "slice" => "tour.pcapng",
+        "diff" => "tour.pcapng tour.pcapng",
+        "explain" => "00",
+        "encode" => "--format pcapng",
+        "live" => "no-such-0",
+        "layout" | "schema show" => "Fetch",
+        "schema diff" => "Fetch 11 12",
+        "schema error" => "3",
+        "schema fetch" => "http://127.0.0.1:1",
+        "completions" => "zsh",
+        "proxy" | "man" | "schema list" => "",
+        _ => panic!("add the arguments of `{command}`"),
+    })
+}
+
 #[test]
 fn captures_and_key_logs_are_only_replaced_by_force() {
     let folder = Folder::new();
     let packets = fs::read(sample_path("tour.pcapng")).unwrap();
     let keys = format!("# agent\nCLIENT_RANDOM {} {}\n", "0a".repeat(32), "5b".repeat(48)).into_bytes();
-    let reading = ["", "list", "show", "records", "export", "stats", "describe", "check", "diff tour.pcapng"];
-    let others = ["explain 00", "layout Fetch", "schema list", "man", "completions zsh", "live no-such-0", "proxy"];
-    let commands = reading.map(|it| format!("{it} tour.pcapng")).into_iter().chain(others.map(str::to_owned));
-    let mut cases: Vec<_> = commands.map(|command| (format!("{command} -o keep"), "keep")).collect();
+    let with_output = |name: &str| Some((format!("{name} {} -o keep", arguments_to_write(name)?), "keep"));
+    let mut cases: Vec<_> = commands().iter().filter_map(|(name, _)| with_output(name)).collect();
+    cases.push(("tour.pcapng -o keep".to_owned(), "keep"));
+    cases.push(("slice --packets --redact none tour.pcapng -o keep".to_owned(), "keep"));
     cases.push(("man --all .".to_owned(), "kafkascope.1"));
     for (bytes, why) in [(&packets, "it is a capture"), (&keys, "it is a TLS key log")] {
         for (arguments, name) in &cases {
@@ -102,11 +122,40 @@ fn captures_and_key_logs_are_only_replaced_by_force() {
             assert!(code == Some(2) && error.contains(why) && error.contains("--force"), "{arguments}: {error}");
             assert!(fs::read(folder.path(name)).unwrap() == *bytes, "{arguments}");
         }
-        assert_eq!(folder.run("slice tour.pcapng -c 1 -o keep").0, Some(if *bytes == keys { 2 } else { 0 }));
         assert_eq!(folder.run("tour.pcapng -c 1 -o keep --force").0, Some(0));
         assert!(folder.read("keep").contains("ApiVersions"));
     }
     assert!(folder.run("tour.pcapng -o tour.pcapng --force").1.contains("it is the input"));
+}
+
+#[test]
+fn a_slice_only_replaces_one_that_can_be_made_again() {
+    let folder = Folder::new();
+    folder.fifo("fifo");
+    for (script, is_replaced) in [
+        ("$K slice -c 9 --tour -o old", true),
+        ("$K slice -c 9 tour.pcapng >old", true),
+        ("$K slice -c 9 --packets tour.pcapng -o old", true),
+        ("$K slice -c 9 --packets --redact none tour.pcapng -o old", true),
+        ("gzip <tour.pcapng >packed; $K slice -c 9 --redact all packed -o old", true),
+        ("cat tour.pcapng | $K slice -c 9 - -o old", false),
+        ("$K slice -c 9 --packets --redact none - -o old <tour.pcapng", false),
+        ("cat tour.pcapng >fifo & $K slice -c 9 tour.pcapng fifo -o old", false),
+        ("$K slice -c 9 --tour | $K slice --packets --redact none - -o old", false),
+        ("$K slice -c 9 --tour | cat - tour.pcapng >old", false),
+        ("$K slice -c 9 --tour | gzip >old", false),
+        ("$K export -c 2 --tour | $K encode --format pcapng -o old", false),
+    ] {
+        let mut shell = Command::new("sh");
+        shell.args(["-ec", script]).env("K", env!("CARGO_BIN_EXE_kafkascope")).current_dir(folder.path("."));
+        assert!(shell.output().unwrap().status.success(), "{script}");
+        let old = fs::read(folder.path("old")).unwrap();
+        assert_eq!(folder.run("slice -c 1 --tour -o old").0, Some(if is_replaced { 0 } else { 2 }), "{script}");
+        assert_eq!(fs::read(folder.path("old")).unwrap() != old, is_replaced, "{script}");
+        assert_eq!(folder.run("slice -c 1 --tour -o old --force").0, Some(0));
+        assert!(!folder.run("slice old").1.contains("comments"), "the mark is no foreign comment");
+        fs::remove_file(folder.path("old")).unwrap();
+    }
 }
 
 #[test]

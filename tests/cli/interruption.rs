@@ -61,9 +61,9 @@ fn documents_are_completed() {
     serde_json::from_slice::<Value>(&interrupted("export --pretty", Some).stdout).unwrap();
     assert!(interrupted("export --format parquet", Some).stdout.ends_with(b"PAR1"));
     for command in ["slice", "packets"] {
-        let whole = crate::kafkascope(&[command]).arg(sample_path("tour.pcapng")).output().unwrap();
+        let whole = crate::piped(&[command, "-"], fs::read(sample_path("tour.pcapng")).unwrap());
         let output = interrupted(command, Some);
-        assert!(output.stdout == whole.stdout && String::from_utf8_lossy(&output.stderr).contains(NOTE), "{command}");
+        assert!(output.stdout == whole && String::from_utf8_lossy(&output.stderr).contains(NOTE), "{command}");
     }
 }
 

@@ -8,6 +8,16 @@ pub(crate) fn names<T: ValueEnum>() -> Vec<String> {
     T::value_variants().iter().map(|variant| variant.to_possible_value().unwrap().get_name().to_owned()).collect()
 }
 
+/// The commands without subcommands, by the words that name them.
+pub(crate) fn commands() -> Vec<(String, Command)> {
+    let root = kafkascope::cli::declaration();
+    let all = root.get_subcommands().flat_map(|command| [command].into_iter().chain(command.get_subcommands()));
+    let named = all
+        .filter(|command| !command.has_subcommands())
+        .map(|command| (command.get_bin_name().unwrap().trim_start_matches("kafkascope ").to_owned(), command.clone()));
+    named.filter(|(name, _)| !name.split(' ').any(|word| word == "help")).collect()
+}
+
 /// A line for each flag and each declared value of a command's own options, without the input.
 pub(crate) fn of_command(command: &Command) -> Vec<String> {
     let name = command.get_name();

@@ -13,6 +13,7 @@ pub use self::content::Content;
 use crate::{progress, signals};
 
 mod content;
+mod mark;
 #[cfg(test)]
 mod tests;
 
@@ -64,7 +65,9 @@ pub enum Replace {
     /// Any file but a capture or a key log, which can't be made again.
     #[default]
     Results,
-    /// Captures, too.
+    /// Also a capture that kafkascope has marked with this comment.
+    Marked(&'static str),
+    /// All captures, too.
     Captures,
     Anything,
     /// Whatever has the name. A link isn't followed, because the folder may belong to another user.
@@ -96,11 +99,15 @@ impl Replace {
 
     /// Why the content of a file protects it: "is a capture".
     pub fn objection(self, path: &Path) -> Option<&'static str> {
-        if !matches!(self, Self::Results | Self::Captures) || is_descriptor(path) {
+        if !matches!(self, Self::Results | Self::Marked(_) | Self::Captures) || is_descriptor(path) {
             return None;
         }
         match Content::of(path) {
-            Content::Capture if self == Self::Results => Some("is a capture"),
+            Content::Capture => match self {
+                Self::Captures => None,
+                Self::Marked(comment) if mark::has_mark(path, comment) => None,
+                _ => Some("is a capture"),
+            },
             Content::KeyLog => Some("is a TLS key log"),
             // If it can't be written either, --force is no help.
             Content::Unknown if OpenOptions::new().write(true).open(path).is_ok() => {

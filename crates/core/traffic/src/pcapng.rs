@@ -14,7 +14,7 @@ pub use captured::CapturedPackets;
 pub use generated_tcp::GeneratedTcp;
 pub use packet_builder::PacketBuilder;
 
-pub use crate::capture::own_comments::{PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT};
+pub use crate::capture::own_comments::{PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT, SLICED_FROM_FILES_COMMENT};
 pub use crate::conversation::is_placeholder;
 
 /// The resolution of timestamps.

@@ -39,7 +39,7 @@ use kafkascope_index::{Entry, IndexError, MessageBuffer, MessageIndex, Step};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::Message;
-use kafkascope_traffic::pcapng::{PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT};
+use kafkascope_traffic::pcapng::{PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT, SLICED_FROM_FILES_COMMENT};
 use kafkascope_traffic::topic_sources::{self, Pairs};
 pub use messages::SavedMessages;
 pub use omissions::Omissions;
@@ -151,6 +151,11 @@ impl<'p> Slicer<'_, 'p> {
         let message = self.index.message(number, buffer).map_err(|error| unreadable(number, &error))?;
         // The user has asked for a slice that withholds nothing.
         Ok(if self.level == Level::None { message.as_sent() } else { message })
+    }
+
+    /// The comment that lets a later slice replace this one. Pipes and live traffic can't be read again, so they get none.
+    fn mark(&self) -> Option<String> {
+        self.index.status().input.can_look_ahead().then(|| SLICED_FROM_FILES_COMMENT.to_owned())
     }
 
     /// Reports progress, and fails if the save was cancelled.

@@ -209,3 +209,24 @@ mod unix {
         assert_eq!(fs::read_to_string(&path).unwrap(), "after");
     }
 }
+
+#[test]
+fn a_mark_only_counts_in_the_file_that_it_was_written_to() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("slice.pcapng");
+    let write = |comment, program| {
+        let mut bytes = Vec::new();
+        kafkascope_traffic::pcapng::section_header(&mut bytes, Some(comment), Some(program));
+        fs::write(&path, bytes).unwrap();
+    };
+    for (comment, program) in
+        [("mark", "Mergecap (Wireshark)"), ("mark", "kafkascope-capture 1"), ("other", "kafkascope 1")]
+    {
+        write(comment, program);
+        assert_eq!(Replace::Marked("mark").objection(&path), Some("is a capture"), "{comment} by {program}");
+    }
+    write("mark", "kafkascope 1");
+    let mut output = Output::create(&path, Replace::Marked("mark")).unwrap();
+    write("recorded meanwhile", "kafkascope 1");
+    assert!(output.publish().is_err());
+}

@@ -12,6 +12,9 @@ pub const RECORDS_NOT_LOGGED_COMMENT: &str = "The real message had records, whic
 pub(crate) const SYNTHETIC_COMMENT: &str = "Synthetic packets generated from Kafka messages. Addresses, ports, timestamps \
                                             and payloads are from the original capture, other header fields aren't.";
 
+/// The comment on a slice whose captures are files, so that it can be made again.
+pub const SLICED_FROM_FILES_COMMENT: &str = "Sliced from capture files by kafkascope.";
+
 /// The first line of a comment with the names of topics. Each other line has an id, a space and a name.
 pub(crate) const TOPICS_TITLE: &str = "Kafka topics:";
 

@@ -14,7 +14,9 @@ use kafkascope_base::time::Time;
 use super::bytes::{ByteOrder, padded};
 use super::drops::Drops;
 use super::extras::{Extra, Extras};
-use super::own_comments::{PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT, SYNTHETIC_COMMENT, parse_topics};
+use super::own_comments::{
+    PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT, SLICED_FROM_FILES_COMMENT, SYNTHETIC_COMMENT, parse_topics,
+};
 use super::packet::{Options, PacketRange};
 use super::window::Window;
 use super::{CaptureError, Comments, InterfaceId, LinkType, Names, PacketDirection, Process};
@@ -253,7 +255,9 @@ impl PcapNg {
     fn note_section(&mut self, options: &[u8]) {
         const APPLICATION: u16 = 4;
 
-        let is_of_slice = |comment: &str| comment == SYNTHETIC_COMMENT || parse_topics(comment).is_some();
+        let is_of_slice = |comment: &str| {
+            [SYNTHETIC_COMMENT, SLICED_FROM_FILES_COMMENT].contains(&comment) || parse_topics(comment).is_some()
+        };
         for (code, value) in (Options { options, order: self.order }) {
             match code {
                 // A slice writes these anew.

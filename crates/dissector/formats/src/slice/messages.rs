@@ -65,7 +65,7 @@ impl<'p> Slicer<'_, 'p> {
         attempt: &mut Attempt<'_, '_, 'p>,
     ) -> io::Result<Written> {
         let index = self.index;
-        let comments = attempt.topic_comments(topics);
+        let comments: Vec<String> = self.mark().into_iter().chain(attempt.topic_comments(topics)).collect();
         let mut builder = PacketBuilder::with_comments(&mut attempt.draft.blocks, &comments);
         let header_length = attempt.draft.blocks.len() as u64;
         for transport in index.transports(&mut 0).0 {

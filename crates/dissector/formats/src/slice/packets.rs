@@ -189,7 +189,7 @@ impl<'p> Slicer<'_, 'p> {
             }
         };
         let comments: Vec<String> =
-            origin.map(str::to_owned).into_iter().chain(attempt.topic_comments(topics)).collect();
+            origin.map(str::to_owned).into_iter().chain(self.mark()).chain(attempt.topic_comments(topics)).collect();
         let names = if self.level == Level::None { self.index.names() } else { Names::default() };
         CapturedPackets::new(&mut attempt.draft.blocks, &comments, names)
     }
