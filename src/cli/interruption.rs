@@ -58,8 +58,7 @@ fn clean_up() {
 
 fn die_of(signal: i32) {
     clean_up();
-    // It only fails for unknown signals.
-    let _ = signal_hook::low_level::emulate_default_handler(signal);
+    signals::die_of(signal);
 }
 
 #[cfg(unix)]
@@ -97,6 +96,7 @@ fn register() -> std::io::Result<signal_hook::iterator::Signals> {
     if signals::ignores_hangup() == Some(false) {
         signals.add_signal(SIGHUP)?;
     }
+    signals::take_over(&[SIGINT, SIGTERM, SIGHUP]);
     Ok(signals)
 }
 

@@ -61,6 +61,8 @@ struct Options {
 }
 
 fn main() -> ExitCode {
+    #[cfg(unix)]
+    kafkascope_os::signals::prepare_process_one();
     let options = Options::parse();
     match run(&options) {
         Ok(()) => ExitCode::SUCCESS,

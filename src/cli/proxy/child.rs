@@ -35,7 +35,7 @@ mod imp {
     use std::time::Duration;
     use std::{mem, thread};
 
-    use kafkascope_os::signals::ignores_hangup;
+    use kafkascope_os::signals::{ignores_hangup, take_over};
     use nix::libc::siginfo_t;
     use nix::sys::signal::{Signal, kill};
     use nix::unistd::{Pid, getpgid, getpgrp};
@@ -55,7 +55,10 @@ mod imp {
         pub(in crate::cli::proxy) fn catch() -> io::Result<Self> {
             let hangup = (ignores_hangup() == Some(false)).then_some(SIGHUP);
             let signals = [SIGALRM, SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXFSZ];
-            SignalsInfo::new(signals.into_iter().chain(hangup)).map(Self)
+            let signals: Vec<i32> = signals.into_iter().chain(hangup).collect();
+            let caught = SignalsInfo::new(&signals)?;
+            take_over(&signals);
+            Ok(Self(caught))
         }
 
         /// Passes signals on until the command has ended. Its id can't be reused before that.

@@ -66,25 +66,63 @@ pub fn listen(stop: Option<Arc<AtomicBool>>, clean_up: fn()) -> anyhow::Result<(
     imp::listen(stop, clean_up).context("cannot handle signals")
 }
 
+/// Ends the process as a signal does. Shells look at that to know whether the user has interrupted it.
+pub fn die_of(signal: i32) -> ! {
+    if !is_process_one() {
+        // It only fails for unknown signals.
+        let _ = signal_hook::low_level::emulate_default_handler(signal);
+    }
+    signal_hook::low_level::exit(128 + signal)
+}
+
+/// The first process of a container gets no signal that it has no handler for, not even from itself.
+fn is_process_one() -> bool {
+    cfg!(unix) && std::process::id() == 1
+}
+
 #[cfg(unix)]
-pub use self::imp::ignores_hangup;
+pub use self::imp::{ignores_hangup, prepare_process_one, take_over};
 
 #[cfg(unix)]
 mod imp {
     use std::io;
     use std::process::Command;
-    use std::sync::Arc;
     use std::sync::atomic::{AtomicBool, Ordering};
+    use std::sync::{Arc, OnceLock};
     use std::thread::sleep;
     use std::time::{Duration, Instant};
 
     use kafkascope_base::threads;
-    use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
+    use signal_hook::consts::{SIGALRM, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXCPU, SIGXFSZ};
     use signal_hook::flag;
     use signal_hook::iterator::Signals;
-    use signal_hook::low_level::emulate_default_handler;
 
-    use super::{IS_ENDING, MESSAGE, WRITE_TIMEOUT, WRITES};
+    use super::{IS_ENDING, MESSAGE, WRITE_TIMEOUT, WRITES, die_of, is_process_one};
+
+    /// For process 1: the signals that end other processes, and whether each still ends this one.
+    static FATAL: OnceLock<Vec<(i32, Arc<AtomicBool>)>> = OnceLock::new();
+
+    /// Lets signals end process 1 like any other, until a handler [takes them over](take_over). Call it first.
+    pub fn prepare_process_one() {
+        if !is_process_one() {
+            return;
+        }
+        let register = |signal| {
+            let is_fatal = Arc::new(AtomicBool::new(true));
+            flag::register_conditional_shutdown(signal, 128 + signal, Arc::clone(&is_fatal)).ok()?;
+            Some((signal, is_fatal))
+        };
+        let hangup = (ignores_hangup() == Some(false)).then_some(SIGHUP);
+        let signals = [SIGINT, SIGTERM, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM, SIGXCPU].into_iter().chain(hangup);
+        FATAL.get_or_init(|| signals.filter_map(register).collect());
+    }
+
+    /// Says that these signals have just got a handler.
+    pub fn take_over(signals: &[i32]) {
+        for (_, is_fatal) in FATAL.get().into_iter().flatten().filter(|(signal, _)| signals.contains(signal)) {
+            is_fatal.store(false, Ordering::SeqCst);
+        }
+    }
 
     pub(super) fn listen(mut stop: Option<Arc<AtomicBool>>, clean_up: fn()) -> io::Result<()> {
         // Without a handler, a file that exceeds `ulimit -f` ends the process. With one, writing fails.
@@ -93,6 +131,7 @@ mod imp {
         if ignores_hangup() == Some(false) {
             signals.add_signal(SIGHUP)?;
         }
+        take_over(&[SIGINT, SIGTERM, SIGHUP]);
         threads::spawn(move || {
             loop {
                 let Some(signal) = signals.wait().next() else { continue };
@@ -135,8 +174,7 @@ mod imp {
             }
         }
         clean_up();
-        // Shells look at how a process ended to know whether the user interrupted it.
-        let _ = emulate_default_handler(signal);
+        die_of(signal);
     }
 }
 

@@ -207,6 +207,8 @@ impl Signals {
         let has_arrived = Arc::<AtomicBool>::default();
         let register = |signal| signal_hook::flag::register(signal, has_arrived.clone());
         let handlers = [register(SIGINT)?, register(SIGTERM)?];
+        #[cfg(unix)]
+        kafkascope_os::signals::take_over(&[SIGINT, SIGTERM]);
         Ok(Self { has_arrived, handlers })
     }
 }

@@ -67,6 +67,7 @@ impl SignalHandler {
     /// Starts handling the signals that end or suspend the UI.
     pub(super) fn start(send: Sink) -> io::Result<Self> {
         let signals = Signals::new(ENDING)?;
+        kafkascope_os::signals::take_over(&ENDING);
         let handler = Self(Arc::new(State {
             send,
             registered: signals.handle(),
