@@ -14,6 +14,7 @@ mod catalog;
 mod check;
 mod completions;
 mod context;
+mod credentials;
 mod debug;
 mod describe;
 mod diff;
@@ -62,9 +63,8 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use kafkascope_base::threads;
-use kafkascope_config::registry::user_info;
 
-use self::args::{Command, CommandLine};
+use self::args::{Command, CommandLine, Files};
 use self::context::Context;
 use self::exit::End;
 use self::terminal::{Terminal, visible};
@@ -82,12 +82,13 @@ pub fn main() -> ExitCode {
     let default_command = if terminal.is_interactive() { Command::Open } else { Command::list };
     ExitCode::from(match parser::parse(std::env::args_os(), default_command) {
         Ok(line) => {
+            credentials::learn(line.common.capture.filter.as_deref());
             let outcome = threads::catch(|| run(&line, terminal));
             let code = exit::code(outcome.unwrap_or_else(|refused| Err(refused.into())));
             interruption::finish();
             code
         }
-        Err(error) => usage(&error),
+        Err(error) => usage(&without_credentials(error, default_command)),
     })
 }
 
@@ -125,6 +126,12 @@ fn dispatch(command: &Command, context: &mut Context) -> anyhow::Result<End> {
     }
 }
 
+/// clap and the tips quote and split arguments in many ways. So the error is made again, from arguments without passwords.
+fn without_credentials(error: clap::Error, default_command: fn(Files) -> Command) -> clap::Error {
+    let Some(arguments) = credentials::arguments_without() else { return error };
+    parser::parse(arguments.into_iter(), default_command).err().unwrap_or_else(|| clap::Error::new(error.kind()))
+}
+
 /// Prints a usage error, or the help that was asked for. Returns the exit code.
 fn usage(error: &clap::Error) -> u8 {
     if !error.use_stderr() {
@@ -132,18 +139,14 @@ fn usage(error: &clap::Error) -> u8 {
         return exit::code(printed.map(|()| End::Done).context("cannot write the help"));
     }
     // clap repeats arguments as they are and adds colors: escape both unless the arguments are printable.
-    // Credentials in URLs are hidden.
     let is_printable = |argument: OsString| {
         let argument = argument.to_string_lossy();
         visible(&argument) == argument
     };
-    let secret = |argument: OsString| user_info(&argument.to_string_lossy()).map(|info| format!("{info}@"));
-    let secrets: Vec<String> = std::env::args_os().filter_map(secret).collect();
-    let printed = if secrets.is_empty() && std::env::args_os().all(is_printable) {
+    let printed = if std::env::args_os().all(is_printable) {
         error.print()
     } else {
-        let text = secrets.iter().fold(error.render().to_string(), |text, secret| text.replace(secret, "***@"));
-        write!(io::stderr(), "{}", visible(&text))
+        write!(io::stderr(), "{}", visible(&error.render().to_string()))
     };
     // Nothing can be done about a closed standard error.
     drop(printed);

@@ -9,6 +9,8 @@ use kafkascope_base::text::is_unsafe;
 use kafkascope_os::progress::{self, Progress};
 use kafkascope_os::signals;
 
+use super::credentials;
+
 /// The standard streams of the process.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Terminal {
@@ -145,8 +147,9 @@ fn are_outputs_on_different_devices() -> bool {
 
 /// Writes a message to standard error, escaped: file names, arguments and captured bytes may be part of it.
 pub(super) fn log(text: &str) {
+    let text = credentials::hidden(text);
     // Nothing can be done about a closed standard error.
-    let _ = progress::hidden(|| signals::writing(|| writeln!(io::stderr(), "kafkascope: {}", visible(text))));
+    let _ = progress::hidden(|| signals::writing(|| writeln!(io::stderr(), "kafkascope: {}", visible(&text))));
 }
 
 /// Escapes everything that could control a terminal, except for line breaks.

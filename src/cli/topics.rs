@@ -14,6 +14,7 @@ use kafkascope_base::threads;
 use kafkascope_base::units::counted;
 use kafkascope_config::ConfigError;
 use kafkascope_config::topics::paths;
+use kafkascope_config::user_info::user_info;
 use kafkascope_config::values::Setting;
 use kafkascope_formats::grouping::fold::InferredTopics;
 use kafkascope_pipeline::{CaptureInput, Input, Summary};
@@ -54,9 +55,7 @@ impl Source {
     fn parse(argument: &Path) -> anyhow::Result<Self> {
         let text = argument.to_string_lossy();
         if !topic_sources::is_broker_url(&text) {
-            // The error about a missing file would repeat the password of a mistyped URL.
-            let has_login = text.split_once('@').is_some_and(|(login, _)| login.contains(':') && !login.contains('\\'));
-            if has_login && !argument.exists() {
+            if user_info(&text).is_some() {
                 bail!("--topics: no such file, and kafka://HOST:PORT takes no user or password; use --client-config");
             }
             return Ok(Self::Path(argument.to_owned()));

@@ -4,4 +4,4 @@ mod credentials;
 mod location;
 
 pub use self::credentials::{Credentials, Secret};
-pub use self::location::{Location, Url, encoded, subject_path, user_info};
+pub use self::location::{Location, Url, encoded, subject_path};

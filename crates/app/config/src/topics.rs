@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use super::user_info::user_info;
 use super::values::{Setting, place};
 use super::{Config, ConfigError, Reader, read};
 
@@ -25,12 +26,17 @@ pub fn paths(
                 Some(text) => vec![text.to_owned()],
                 None => reader.strings(name, value)?.into_iter().map(|(text, _)| text).collect(),
             };
-            if texts.iter().any(|text| text.trim_start().to_ascii_lowercase().starts_with("kafka://")) {
+            let path = |text: &String| folder.unwrap_or(Path::new("")).join(text);
+            // The error about a missing file would repeat its password.
+            let has_login = |text: &String| user_info(text).is_some() && !path(text).exists();
+            if texts
+                .iter()
+                .any(|text| text.trim_start().to_ascii_lowercase().starts_with("kafka://") || has_login(text))
+            {
                 let why = "the settings can't name a broker, because no command connects unless it is asked to; \
                            give kafka://HOST:PORT to --topics";
                 return Err(reader.invalid(value.span(), why.to_owned()));
             }
-            let path = |text: &String| folder.unwrap_or(Path::new("")).join(text);
             paths.extend(texts.iter().map(|text| Setting { value: path(text), place: place(reader, value) }));
         }
         Ok(())

@@ -19,11 +19,15 @@ pub struct Address {
 impl Address {
     /// Parses a value of `bootstrap.servers`, which has at least one address. Prefixes like `SASL_SSL://` are ignored.
     pub fn parse_list(text: &str) -> Result<Vec<Self>, String> {
+        // A password may contain commas and spaces, so no part of the text is repeated.
+        if text.contains('@') {
+            return Err("invalid address: expected HOST:PORT".into());
+        }
         let mut addresses = Vec::new();
         for entry in text.split(|c: char| c == ',' || c.is_whitespace()).filter(|entry| !entry.is_empty()) {
             let address = Self::parse(entry).map_err(|cause| {
-                // It may be a URL with a password, or another property on a continued line.
-                if entry.contains(['@', '=']) {
+                // It may be another property on a continued line.
+                if entry.contains('=') {
                     "invalid address: expected HOST:PORT".to_owned()
                 } else {
                     format!("invalid address '{}': {cause}", escaped(entry))
@@ -108,6 +112,8 @@ mod tests {
         {
             assert!(Address::parse_list(text).is_err(), "{text}");
         }
-        assert_eq!(Address::parse_list("ssl://me:secret@a:1").unwrap_err(), "invalid address: expected HOST:PORT");
+        for text in ["ssl://me:secret@a:1", "me:sec,ret@a:1", "me:sec ret@a:1"] {
+            assert_eq!(Address::parse_list(text).unwrap_err(), "invalid address: expected HOST:PORT");
+        }
     }
 }

@@ -9,6 +9,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_perc
 use ureq::http::uri::Authority;
 
 use super::{Credentials, Secret};
+use crate::user_info::without_user_info;
 
 /// A value of `--registry`, not yet validated. It is formatted without credentials.
 #[derive(Clone, PartialEq, Eq)]
@@ -40,13 +41,7 @@ impl fmt::Display for Location {
             Self::Off => f.write_str("none"),
             Self::Url(text) => Url::parse(text).map_or(Ok(()), |(url, _)| url.fmt(f)),
             // It may be a URL without its scheme.
-            Self::File(path) => {
-                let name = path.to_string_lossy();
-                match user_info(&name).filter(|_| !path.exists()) {
-                    Some(secret) => f.write_str(&name.replace(secret, "***")),
-                    None => f.write_str(&name),
-                }
-            }
+            Self::File(path) => f.write_str(&without_user_info(&path.to_string_lossy())),
         }
     }
 }
@@ -55,13 +50,6 @@ impl fmt::Debug for Location {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Location({self})")
     }
-}
-
-/// The part of a text that would be credentials if the text were a URL, however malformed.
-pub fn user_info(text: &str) -> Option<&str> {
-    let (before, _) = text.rsplit_once('@')?;
-    let found = before.split_once("://").map(|(_, info)| info).or(before.contains(':').then_some(before));
-    found.filter(|info| !info.is_empty())
 }
 
 /// The URL of a registry, without credentials and without a trailing slash.

@@ -6,6 +6,7 @@ use kafkascope_base::suggest::did_you_mean;
 use kafkascope_base::text::is_unsafe;
 use kafkascope_config::action::{self, Action, ViewKind};
 use kafkascope_config::screen::Background;
+use kafkascope_config::user_info::user_info;
 
 use super::completion::Completion;
 use super::place::Offset;
@@ -91,10 +92,14 @@ impl<'t> Command<'t> {
     /// # Errors
     /// Why it isn't understood, as a sentence.
     pub(crate) fn parse(text: &'t str, in_bytes: bool) -> Result<Self, String> {
+        let (word, rest) = text.split_once(' ').map_or((text, ""), |(word, rest)| (word, rest.trim()));
+        // Other errors would repeat the password.
+        if word.contains(':') && user_info(text).is_some() {
+            return Err("that is no action or view; to ask a broker, type :topics kafka://HOST:PORT".to_owned());
+        }
         if is_place(text, in_bytes) {
             return Ok(Self::Place);
         }
-        let (word, rest) = text.split_once(' ').map_or((text, ""), |(word, rest)| (word, rest.trim()));
         let name = find(word)?;
         match name.command {
             command if rest.is_empty() => Ok(command),
@@ -197,6 +202,7 @@ mod tests {
         assert_eq!(Command::parse("st", false).unwrap_err(), "st could be stop, start");
         assert_eq!(Command::parse("zoom 2", false).unwrap_err(), "zoom takes nothing after its name");
         assert!(Command::parse("packet 46", false).unwrap_err().ends_with("enter :packets and then :46"));
+        assert!(!Command::parse("kafka://me:se same@a:1", false).unwrap_err().contains("me:se"));
         assert!(Command::parse("topcis", false).unwrap_err().contains("topics"));
     }
 
