@@ -1,6 +1,6 @@
 //! Reads the input as a capture file and prints all messages in every format.
 
-use std::io::Cursor;
+use std::io::{self, Cursor};
 
 use kafkascope::capture::{CaptureReader, Captures, Reread};
 use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
@@ -10,12 +10,16 @@ use kafkascope::output::summary::Summarizer;
 use kafkascope::output::tree_text::heading;
 use kafkascope::output::zone::Zone;
 use kafkascope::protocol::Catalog;
+use kafkascope_live::OwnLogin;
+use kafkascope_traffic::capture::PipeFilter;
 
 use super::frame::{Way, check};
 use super::{check_json, check_text};
 
 /// The input is the capture file.
 pub fn run(data: &[u8]) {
+    let mut masked = OwnLogin::new(b"\0a\0b").apply(Box::new(Cursor::new(data.to_vec())));
+    assert_eq!(io::copy(&mut masked, &mut io::sink()).ok(), Some(data.len() as u64));
     let mut reader = match CaptureReader::new(data) {
         Ok(reader) => reader,
         Err(error) => return check_text(&error.to_string()),

@@ -15,7 +15,9 @@ use kafkascope_pipeline::Numbers;
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::Filter;
-use kafkascope_traffic::capture::{Captures, InputDescription, OpenError, OpenOptions, Opened, Reread, open_input};
+use kafkascope_traffic::capture::{
+    Captures, InputDescription, OpenError, OpenOptions, Opened, PipeFilter, Reread, open_input,
+};
 use kafkascope_traffic::conversation;
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::{self, Pairs};
@@ -77,10 +79,15 @@ impl Input {
         reread: Reread,
         stop: Arc<AtomicBool>,
     ) -> Result<Captures, OpenError> {
-        match open_input(files, &OpenOptions { follow: self.follow, reread, stop })? {
+        match open_input(files, &OpenOptions { follow: self.follow, reread, stop, pipe_filter: self.pipe_filter() })? {
             Opened::Captures(captures) => Ok(*captures),
             Opened::Other { refusal, .. } => Err(refusal),
         }
+    }
+
+    /// A pipe may have live traffic, and so our own login.
+    pub(super) fn pipe_filter(&self) -> Option<Arc<dyn PipeFilter>> {
+        Some(Arc::new(self.topics.brokers().own_login()?))
     }
 
     /// Reads the key logs for all captures.

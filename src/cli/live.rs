@@ -56,6 +56,9 @@ pub(super) fn run(arguments: &LiveArgs, context: &Context) -> anyhow::Result<End
     let is_over = session.start_limit();
     let start = || {
         let mut live = place.start(&options, &is_over).map_err(explain)?;
+        if let Some(login) = context.input.topics.brokers().own_login() {
+            live.mask(&login);
+        }
         if let Some(recording) = &recording {
             live.record(recording.start()?);
         }
@@ -160,7 +163,11 @@ impl Control for Stop {
         if has_json_summary {
             return self.drops();
         }
-        let drops = self.count_drops().map_or("drops unknown".to_owned(), |drops| format!("{drops} dropped"));
+        let drops = match self.count_drops() {
+            None => "drops unknown".to_owned(),
+            Some(drops @ 1..) if self.may_count_copies() => format!("at most {drops} dropped"),
+            Some(drops) => format!("{drops} dropped"),
+        };
         let packets = plural(packets, "packet(s) read");
         Some(format!("{packets}, {drops}, {}", plural(messages, "Kafka message(s)")))
     }

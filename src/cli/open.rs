@@ -33,7 +33,8 @@ pub(super) fn run(context: &Context) -> anyhow::Result<End> {
         ..Subject::default()
     };
     let decoding = context.input.decoding;
-    let open = || Document::open(&input.files, input.follow, Arc::default(), &hints(context), decoding);
+    let open =
+        || Document::open(&input.files, input.follow, Arc::default(), input.pipe_filter(), &hints(context), decoding);
     if !InputDescription::before_opening(&input.files, input.follow).can_look_ahead() {
         return show(open, subject, Timeouts::PIPE, context);
     }
@@ -185,6 +186,7 @@ fn options(subject: Subject, context: &Context) -> anyhow::Result<tui::Options> 
             keys,
             topics: given.clone(),
             brokers: Some(input.topics.brokers().clone()),
+            pipe_filter: input.pipe_filter(),
             has_host_names: input.has_host_names,
             hints: hints(context),
             count: count(input)?,

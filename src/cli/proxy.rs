@@ -44,6 +44,9 @@ pub(super) fn run(arguments: &ProxyArgs, context: &mut Context) -> anyhow::Resul
     let client = ClientCommand::new(arguments.command.clone(), variables.collect(), file, options)
         .map_err(anyhow::Error::msg)?;
     let config = config(&client.sources(), context)?;
+    if context.input.topics.has_broker() {
+        context.input.topics.brokers().use_settings_of_command(&client.sources());
+    }
     context.output.protect(config.files.iter().chain(client.files().map(|file| &file.path)).cloned())?;
     command::run(arguments, &client, config, context)
 }

@@ -512,3 +512,46 @@ fn captured_and_dropped_packets_add_up() {
         assert!(count.abs_diff(SENT) <= 5, "{interface}: {captured} captured, {} dropped", reader.drops());
     }
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn other_programs_count_drops_on_loopback_once() {
+    const SENT: u64 = 5000;
+    if !can_capture() {
+        return;
+    }
+    let installed =
+        |name| std::env::split_paths(&std::env::var_os("PATH")?).map(|it| it.join(name)).find(|it| it.is_file());
+    if installed("tcpdump").or(installed("dumpcap")).is_none() {
+        return kafkascope_testing::skip("neither tcpdump nor dumpcap is installed");
+    }
+    for (name, interface) in [("tcpdump", "any"), ("tcpdump", LOOPBACK), ("dumpcap", "any"), ("dumpcap", LOOPBACK)] {
+        let Some(program) = installed(name) else { continue };
+        let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+        let path = |name: &str| folder.path().join(name);
+        fs::hard_link(env!("CARGO_BIN_EXE_kafkascope"), path("kafkascope")).unwrap();
+        script(&path(name), &format!("echo $$ >\"$0.id\"; exec '{}' \"$@\"", program.display()));
+        let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+        let address = socket.local_addr().unwrap();
+        let filter = format!("udp and host 127.0.0.1 and dst port {}", address.port());
+        let mut command = Command::new(path("kafkascope"));
+        let arguments = [interface, &filter, "--buffer", "1"];
+        let running = Running::start_at(command.env("PATH", folder.path()), &arguments, &path("saved"));
+        let id = Pid::from_raw(fs::read_to_string(path(&format!("{name}.id"))).unwrap().trim().parse().unwrap());
+        kill(id, Signal::SIGSTOP).unwrap();
+        for _ in 0..SENT {
+            socket.send_to(&[0; 1000], address).unwrap();
+        }
+        kill(id, Signal::SIGCONT).unwrap();
+        let notes = String::from_utf8(running.end().0.stderr).unwrap();
+        let totals = notes.lines().find(|line| line.contains("packets read")).unwrap();
+        let numbers: Vec<u64> = totals.split(' ').filter_map(|word| word.parse().ok()).collect();
+        let (read, dropped) = (numbers[0], numbers[1]);
+        assert!(dropped > SENT / 2 && (read + dropped).abs_diff(SENT) <= 5, "{name} on {interface}: {totals}");
+        if name == "dumpcap" {
+            let mut reader = CaptureReader::new(File::open(path("saved")).unwrap()).unwrap();
+            while reader.next().unwrap().is_some() {}
+            assert_eq!(reader.drops(), dropped, "in the file of {interface}");
+        }
+    }
+}

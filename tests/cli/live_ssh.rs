@@ -173,7 +173,8 @@ fn idle_capture_ends_when_kafkascope_is_killed() {
     let host = Host::idle();
     let running = host.start(&["tcp", "port", "9092"]);
     let arguments = host.read("arguments");
-    assert!(arguments.contains("\0-i\0any\0") && arguments.ends_with(" and (tcp port 9092)\0"), "{arguments}");
+    let filter = "not (outbound and ifindex 1) and (not tcp port 22 and (tcp port 9092))\0";
+    assert!(arguments.contains("\0-i\0any\0") && arguments.ends_with(filter), "{arguments}");
     assert!(!host.path("ended").exists());
     running.signal(Signal::SIGKILL);
     running.wait();

@@ -7,7 +7,7 @@
 //! | `cookbook`, `foreign_options`, `manual` (completion), `proxy::command`, `proxy::settings` | a Unix shell |
 //! | `endings`, `files`, `folders` | modes, owners, links and `ulimit` |
 //! | `follow`, `proxy_recording`, two tests in `proxy`, one in `registry` | signals or named pipes |
-//! | `live`, `live_pid`, `live_ssh`, `recorder`, `viewers` | an interface to capture from, namespaces, or scripts as tcpdump and ssh |
+//! | `live`, `live_pid`, `live_ssh`, `process_one`, `recorder`, `viewers` | an interface to capture from, namespaces, or scripts as tcpdump and ssh |
 //! | `memory` | `/proc` |
 //! | one test in `help` | another name for the program, as `argv[0]` |
 //! | `packages` | the licenses in `crates`, which may be symbolic links |
@@ -100,6 +100,8 @@ mod outputs;
 mod packages;
 mod packets;
 mod positions;
+#[cfg(target_os = "linux")]
+mod process_one;
 mod proxy;
 #[cfg(unix)]
 mod proxy_recording;
@@ -130,6 +132,7 @@ mod topics;
 mod tour;
 #[cfg(unix)]
 mod tui;
+mod url_passwords;
 mod value_contents;
 mod values;
 mod vectors;

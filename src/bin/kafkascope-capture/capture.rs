@@ -8,6 +8,7 @@ use std::time::{Duration, Instant, SystemTime};
 use kafkascope::capture::live::{EXIT_FAILED, EXIT_NOT_PERMITTED};
 use kafkascope::capture::{LinkType, Time};
 use kafkascope_base::units::plural;
+use kafkascope_live::NO_LOOPBACK_COPIES;
 use kafkascope_traffic::capture::drops::{counts_copies, without_loopback_copies};
 use kafkascope_traffic::pcapng::{self, Resolution, Statistics, WrittenInterface, WrittenPacket};
 use pcap::{Active, Capture, Error};
@@ -42,6 +43,8 @@ pub(crate) fn run(interface: &str, options: &Options, identity: Identity) -> Res
         let registered = signal_hook::flag::register(*signal, stop.clone());
         registered.map_err(|error| failed(format!("cannot handle signals: {error}")))?;
     }
+    #[cfg(unix)]
+    kafkascope_os::signals::take_over(signals());
     if io::stdout().is_terminal() {
         return Err(failed("standard output is a terminal; redirect it to a file or pipe".to_owned()));
     }
@@ -117,11 +120,7 @@ fn open(interface: &str, options: &Options) -> Result<Capture<Active>, Failure> 
 }
 
 fn filtered(mut capture: Capture<Active>, interface: &str, filter: Option<&str>) -> Result<Capture<Active>, Failure> {
-    // Loopback is interface 1 in each namespace. libpcap discards these packets too, but only after they have taken room
-    // in the buffer, or were counted as dropped.
-    const NO_LOOPBACK_COPIES: &str = "not (outbound and ifindex 1)";
-
-    // That filter needs the number of the interface in the link layer's header, which libpcap has since 1.10.
+    // The filter against copies needs the number of the interface in the link layer's header, which libpcap has since 1.10.
     let has_numbers = cfg!(target_os = "linux")
         && interface == "any"
         && capture.set_datalink(pcap::Linktype(LinkType::LINUX_SLL2.0.into())).is_ok();

@@ -6,9 +6,10 @@ use std::time::{Duration, Instant};
 
 use kafkascope_base::text::display_text;
 use kafkascope_base::units::counted;
+use kafkascope_live::OwnLogin;
 use kafkascope_protocol::dissect::{LateNames, TopicNames};
 use kafkascope_proxy::address::Address;
-use kafkascope_proxy::client_config::{ClientConfig, Setting, SettingsFile, Sources};
+use kafkascope_proxy::client_config::{Application, ClientConfig, Setting, SettingsFile, Sources};
 use kafkascope_proxy::topic_names;
 use kafkascope_traffic::topic_sources::{Pairs, WHY_UNNAMED};
 use kafkascope_tui::TopicBrokers;
@@ -56,8 +57,30 @@ impl Brokers {
     /// The TLS settings and the login. They are read on first use, because the proxy forwards logins that can't be used
     /// here.
     pub(crate) fn client(&self) -> Result<&ClientConfig, String> {
-        let sources = Sources { file: self.file.as_ref(), options: self.options.clone(), ..Sources::default() };
-        self.client.get_or_init(|| ClientConfig::read_with_login(&sources)).as_ref().map_err(String::clone)
+        let read = || {
+            let file = self.file.as_ref();
+            let application = Some(&Application::beside(file));
+            ClientConfig::read_with_login(&Sources {
+                file,
+                application,
+                options: self.options.clone(),
+                ..Sources::default()
+            })
+        };
+        self.client.get_or_init(read).as_ref().map_err(String::clone)
+    }
+
+    /// Reads the settings as the command of a proxy has them, because that may choose another profile than the file.
+    pub(crate) fn use_settings_of_command(&self, sources: &Sources<'_>) {
+        if self.file.is_some() {
+            self.client.get_or_init(|| ClientConfig::read_with_login(sources));
+        }
+    }
+
+    /// The login whose password a capture could have. It is known before any broker is asked.
+    pub(crate) fn own_login(&self) -> Option<OwnLogin> {
+        self.file.as_ref()?;
+        self.client().ok()?.unencrypted_token().map(|token| OwnLogin::new(token.as_bytes()))
     }
 
     /// Asks a broker, and remembers it if it answers. Errors start with its URL.

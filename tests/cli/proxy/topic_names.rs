@@ -17,6 +17,8 @@ use tempfile::NamedTempFile;
 
 use super::broker::{Authority, Broker, Stream};
 use super::response;
+#[cfg(unix)]
+use crate::live::{LOOPBACK, Running, can_capture};
 use crate::{frame, kafkascope, stderr, stderr_of_usage_error, stdout};
 
 /// A running cluster, whose broker is at 127.0.0.1:9093.
@@ -322,4 +324,48 @@ fn nothing_connects_unless_the_command_line_has_one_broker() {
         assert!(error.contains(cause) && !error.contains(PASSWORD), "{error}");
     }
     assert_eq!(mock.apis(), [""; 0]);
+}
+
+#[cfg(unix)]
+#[test]
+fn our_own_password_is_in_no_recording() {
+    if !can_capture() {
+        return;
+    }
+    let (mock, login, folder) = (Mock::usual(), login("PLAIN"), tempfile::tempdir().unwrap());
+    let settings = ["--topics", &mock.url, "--client-config", path(&login)];
+    let filter = format!("tcp port {}", mock.url.rsplit_once(':').unwrap().1);
+    let [masked, unmasked] = ["masked", "unmasked"].map(|name| folder.path().join(name));
+    let start = |options: &[&str], file| {
+        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_kafkascope"));
+        Running::start_at(&mut command, &[&[LOOPBACK, &filter], options].concat(), file)
+    };
+    let recorders = [start(&settings, &masked), start(&[], &unmasked)];
+    // This is what a later lookup of the recorder sends.
+    stdout(&[&["list", "-c", "1", PRODUCTION], &settings[..]].concat());
+    for recorder in recorders {
+        assert!(recorder.end().0.status.success());
+    }
+    let has_password = |bytes: &[u8]| bytes.windows(PASSWORD.len()).any(|part| part == PASSWORD.as_bytes());
+    assert!(has_password(&read(&unmasked)) && !has_password(&read(&masked)));
+    let messages = stdout(&["export", "--show-secrets", masked.to_str().unwrap()]);
+    assert_has(&messages, r#"{"username":"alice","password":"*******"}"#);
+
+    let slice = [&["slice", "--redact", "none", "-"], &settings[..]].concat();
+    assert!(has_password(&crate::piped(&slice[..4], read(&unmasked))));
+    assert!(!has_password(&crate::piped(&slice, read(&unmasked))));
+}
+
+#[cfg(unix)]
+#[test]
+fn the_proxy_logs_in_with_the_profile_of_its_command() {
+    let mock = Mock::usual();
+    let jaas = |user: &str| format!("%{user}.kafka.sasl.jaas.config=a.B required username={user} password=of-{user};");
+    let common = "quarkus.profile=prod\nkafka.security.protocol=SASL_PLAINTEXT\nkafka.sasl.mechanism=PLAIN";
+    let settings = file(&[common, &jaas("prod"), &jaas("dev")].join("\n"));
+    let broker = mock.url.replace("kafka://", "");
+    let options = ["proxy", &broker, "--listen", "0", "--topics", &mock.url, "--client-config", path(&settings)];
+    stderr(&[&options[..], &["--", "true", "-Dquarkus.profile=dev"]].concat());
+    let login = mock.requests.try_iter().find(|request| request.api == "SaslAuthenticate").unwrap();
+    assert_has(&String::from_utf8_lossy(&login.frame), "\0dev\0of-dev");
 }

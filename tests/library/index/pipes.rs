@@ -23,7 +23,7 @@ const STREAM: InputDescription = InputDescription { flow: Flow::Stream, can_be_r
 const HEADER: usize = 24;
 
 fn options() -> OpenOptions {
-    OpenOptions { follow: false, reread: Reread::Yes, stop: Arc::default() }
+    OpenOptions { follow: false, reread: Reread::Yes, stop: Arc::default(), pipe_filter: None }
 }
 
 fn read(name: &str) -> Vec<u8> {

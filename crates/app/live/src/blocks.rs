@@ -84,6 +84,10 @@ impl Blocks {
         self.buffer.get(self.start..self.end).unwrap_or_default()
     }
 
+    pub(super) fn unconsumed_mut(&mut self) -> &mut [u8] {
+        self.buffer.get_mut(self.start..self.end).unwrap_or_default()
+    }
+
     /// Removes up to `count` bytes from the start, and returns them.
     pub(super) fn consume(&mut self, count: usize) -> &[u8] {
         let start = self.start;

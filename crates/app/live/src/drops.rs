@@ -2,6 +2,15 @@
 
 use kafkascope_traffic::capture::drops::without_loopback_copies;
 
+/// The packets that a program counts twice, because Linux passes those on loopback to a capture twice.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Copies {
+    None,
+    All,
+    /// It captures other interfaces too, so their share is unknown.
+    OfLoopback,
+}
+
 /// The packets that the system and the interface have dropped. `None` if no message says so. With `has_copies`, the
 /// program has counted each packet twice.
 pub(super) fn count(notes: &[String], has_copies: bool) -> Option<u64> {

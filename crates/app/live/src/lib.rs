@@ -5,6 +5,7 @@
 //! dumpcap or tcpdump is used. [`Live::start`] starts it and returns its output as a [`Feed`], which can also be
 //! saved to files. [`Live::start_in`] does the same in the network namespace of a [`Process`], and [`Remote`] on another
 //! host. A [`Relay`] keeps a recording independent of whatever shows its packets, and a [`Switch`] stops and starts both.
+//! An [`OwnLogin`] keeps our own password out of all of them.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
@@ -14,7 +15,9 @@ mod blocks;
 mod clock;
 mod drops;
 mod error;
+mod filter;
 mod listening;
+mod own_login;
 mod process;
 mod program;
 mod recorder;
@@ -33,13 +36,16 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 pub use clock::Clock;
+use drops::Copies;
 pub use error::{LiveError, RecordingError, is_other_source};
+pub use filter::NO_LOOPBACK_COPIES;
 use kafkascope_base::threads;
 use kafkascope_base::units::plural;
 use kafkascope_traffic::capture::LinkType;
-use kafkascope_traffic::capture::drops::counts_copies;
 use kafkascope_traffic::pcapng::{self, Resolution};
 pub use listening::Listening;
+use own_login::Masked;
+pub use own_login::OwnLogin;
 pub use process::Process;
 use program::{Program, wait_for};
 pub use recorder::{Keeper, Kept, Recorder, Ring};
@@ -118,17 +124,24 @@ pub struct Stop(Arc<Capturing>);
 /// feed ends the program and completes the recording.
 #[derive(Debug)]
 pub struct Feed {
+    output: Masked<ProgramOutput>,
+    capturing: Arc<Capturing>,
+    recorder: Option<Recorder>,
+    ended: bool,
+}
+
+/// What the capturing program writes, within the limits of the capture.
+#[derive(Debug)]
+struct ProgramOutput {
     first: Cursor<Vec<u8>>,
     /// None after the end.
     stdout: Option<ChildStdout>,
     capturing: Arc<Capturing>,
-    recorder: Option<Recorder>,
     bytes: u64,
     byte_limit: u64,
     /// Remaining time and number of bytes for a program that was asked to end.
     patience: Duration,
     rest: u64,
-    ended: bool,
 }
 
 /// The capturing program.
@@ -138,8 +151,8 @@ struct Capturing {
     /// The tool itself, or `ssh`.
     program: Program,
     is_remote: bool,
-    /// Its count of dropped packets has each of them twice.
-    counts_copies: bool,
+    /// The packets that its count of drops has twice.
+    copies: Copies,
     /// Whether it was asked to end.
     stopped: AtomicBool,
     /// Set whenever the feed had to wait for it, so that no packets were queued.
@@ -236,7 +249,15 @@ impl Live {
     }
 
     fn start_any(what: &str, tools: Vec<Tool>, options: &LiveOptions, is_over: IsOver<'_>) -> Result<Self, LiveError> {
-        tool::try_tools(what, tools, |tool| match Self::start_with(tool, options, GRACE, is_over) {
+        let start = |tool: &Tool| {
+            let start = |tool: &Tool| Self::start_with(tool, options, GRACE, is_over);
+            match tool.without_loopback_copies(options).as_ref().map(start) {
+                // Its libpcap may be too old for that. Other errors recur, and then quote the user's own filter.
+                None | Some(Err(LiveError::Failed { .. })) => start(tool),
+                Some(outcome) => outcome,
+            }
+        };
+        tool::try_tools(what, tools, |tool| match start(tool) {
             Err(LiveError::Failed { what, message }) if error::lacks_interface(&message) => {
                 let message = list(tool).map_or(message, |list| error::no_such_interface(&list));
                 Err(LiveError::Failed { what, message })
@@ -275,24 +296,28 @@ impl Live {
         };
         // What is on its way: in the pipe, and in the window and the buffers of an SSH connection.
         let underway = if capturing.is_remote { 16 << 20 } else { 1 << 20 };
-        let feed = Feed {
+        let output = ProgramOutput {
             first: Cursor::new(first),
             stdout: Some(stdout),
             capturing: capturing.clone(),
-            recorder: None,
             bytes: 0,
             byte_limit: options.bytes.unwrap_or(u64::MAX),
             patience: program.grace(),
             // The content of the system's buffer, with headers.
             rest: (u64::from(options.buffer) << 21).saturating_add(underway),
-            ended: false,
         };
+        let feed = Feed { output: Masked::new(output), capturing: capturing.clone(), recorder: None, ended: false };
         Ok(Self { capturing, feed })
     }
 
     /// Whether the capture was asked to end.
     pub fn is_stopped(&self) -> bool {
         self.capturing.is_stopped()
+    }
+
+    /// Overwrites the password of a login in all packets, before they are saved or read.
+    pub fn mask(&mut self, login: &OwnLogin) {
+        self.feed.output.mask(login);
     }
 
     /// Saves all packets to files.
@@ -343,7 +368,12 @@ impl Stop {
     pub fn count_drops(&self) -> Option<u64> {
         self.0.stop();
         self.0.program.wait();
-        drops::count(&self.0.program.notes(), self.0.counts_copies)
+        drops::count(&self.0.program.notes(), self.0.copies == Copies::All)
+    }
+
+    /// Whether that number may have some packets twice.
+    pub fn may_count_copies(&self) -> bool {
+        self.0.copies == Copies::OfLoopback
     }
 
     /// Returns tcpdump's report of dropped packets. Other programs include the numbers in their output.
@@ -351,7 +381,7 @@ impl Stop {
         if self.0.tool.reports_drops() {
             return None;
         }
-        let count = drops::count(&self.0.program.notes(), self.0.counts_copies).filter(|count| *count > 0)?;
+        let count = drops::count(&self.0.program.notes(), self.0.copies == Copies::All).filter(|count| *count > 0)?;
         Some(plural(count, "packet(s) dropped by kernel or interface"))
     }
 }
@@ -361,6 +391,22 @@ impl Read for Feed {
         if self.ended || buffer.is_empty() {
             return Ok(0);
         }
+        let count = self.output.read(buffer)?;
+        if count == 0 {
+            self.ended = true;
+            self.output.source.stdout = None;
+            self.recorder.as_mut().map_or(Ok(()), Recorder::finish).map_err(RecordingError::wrap)?;
+            return self.capturing.failure().map_or(Ok(0), |failure| Err(io::Error::other(failure)));
+        }
+        if let Some(recorder) = &mut self.recorder {
+            recorder.take(buffer.get(..count).unwrap_or_default()).map_err(RecordingError::wrap)?;
+        }
+        Ok(count)
+    }
+}
+
+impl Read for ProgramOutput {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut count = self.first.read(buffer)?;
         if count == 0 {
             count = self.read_more(buffer)?;
@@ -371,15 +417,6 @@ impl Read for Feed {
             pcapng::section_header(self.first.get_mut(), None, None);
             pcapng::interface(self.first.get_mut(), LinkType::RAW, Resolution::Microseconds);
             count = self.first.read(buffer)?;
-        }
-        if count == 0 {
-            self.ended = true;
-            self.stdout = None;
-            self.finish()?;
-            return self.capturing.failure().map_or(Ok(0), |failure| Err(io::Error::other(failure)));
-        }
-        if let Some(recorder) = &mut self.recorder {
-            recorder.take(buffer.get(..count).unwrap_or_default()).map_err(RecordingError::wrap)?;
         }
         self.bytes = self.bytes.saturating_add(count as u64);
         if self.capturing.is_stopped() {
@@ -392,7 +429,7 @@ impl Read for Feed {
     }
 }
 
-impl Feed {
+impl ProgramOutput {
     /// Reads more output. Kills a program that continues after it was asked to end.
     fn read_more(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         loop {
@@ -418,10 +455,6 @@ impl Feed {
             }
         }
     }
-
-    fn finish(&mut self) -> io::Result<()> {
-        self.recorder.as_mut().map_or(Ok(()), Recorder::finish).map_err(RecordingError::wrap)
-    }
 }
 
 impl Drop for Feed {
@@ -439,17 +472,17 @@ impl Drop for Feed {
             while self.read(&mut rest).is_ok_and(|count| count > 0) {}
         }
         self.capturing.stop();
-        self.stdout = None;
+        self.output.source.stdout = None;
         self.capturing.program.wait();
     }
 }
 
 impl Capturing {
     fn new(tool: Tool, program: Program, is_remote: bool, options: &LiveOptions) -> Arc<Self> {
-        let counts_copies = !tool.is_own() && counts_copies(&options.interface, &options.filter);
+        let copies = tool.copies(options);
         let (stopped, is_caught_up) = (AtomicBool::new(false), AtomicBool::new(false));
         let capturing =
-            Arc::new(Self { tool, program, is_remote, counts_copies, stopped, is_caught_up, cause: Mutex::default() });
+            Arc::new(Self { tool, program, is_remote, copies, stopped, is_caught_up, cause: Mutex::default() });
         let mut started = lock(&STARTED);
         started.retain(|earlier| earlier.strong_count() > 0);
         started.push(Arc::downgrade(&capturing));

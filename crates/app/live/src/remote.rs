@@ -6,7 +6,6 @@
 //! forwardings. The remote capture ends with this process; after a network failure, it runs until sshd notices. All of
 //! its connections are always decoded, because a slow network would look like a full buffer.
 
-mod filter;
 mod shell;
 #[cfg(unix)]
 mod terminal;
@@ -19,7 +18,7 @@ use std::io;
 
 use super::error::{self, quoted};
 use super::tool::{self, Tool, Via};
-use super::{Capturing, Clock, IsOver, Live, LiveError, LiveOptions};
+use super::{Capturing, Clock, IsOver, Live, LiveError, LiveOptions, filter};
 use shell::{Answer, Shell};
 
 /// Warnings may precede the cause.
@@ -54,7 +53,13 @@ impl Remote {
                 note(&format!("{host} has no addresses in SSH_CONNECTION; excluding all traffic of port 22"));
                 "not tcp port 22".to_owned()
             });
-            Ok::<_, io::Error>((choose(&mut shell, options)?, exclusion, read_clock(&mut shell)?))
+            let mut tool = choose(&mut shell, options)?;
+            if let Some(better) = tool.without_loopback_copies(options)
+                && shell.ask(&format!("{} >/dev/null", line(&better, &better.trial_arguments(options))))?.code == 0
+            {
+                tool = better;
+            }
+            Ok::<_, io::Error>((tool, exclusion, read_clock(&mut shell)?))
         };
         let (tool, exclusion, clock) = prepare().map_err(|error| failed(error.to_string()))?;
         log::debug!("using {} on {host}, because it is the first program there that may capture", line(&tool, &[]));
@@ -99,6 +104,10 @@ fn read_clock(shell: &mut Shell) -> io::Result<Clock> {
 
 /// Refuses what `ssh` would take for an option, or could pass to the shell of a `ProxyCommand`.
 fn check_host(host: &str) -> Result<(), String> {
+    // `ssh` would send it to the host as a part of the user's name.
+    if host.trim_start_matches("ssh://").rsplit_once('@').is_some_and(|(user, _)| user.contains(':')) {
+        return Err("the host takes no password; ssh asks for it".to_owned());
+    }
     let is_allowed = |character: char| character.is_alphanumeric() || "._-@:/[]%+".contains(character);
     if host.chars().all(is_allowed)
         && !host.is_empty()

@@ -5,6 +5,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use kafkascope_traffic::capture::drops::counts_copies;
+
+use super::drops::Copies;
+use super::filter::{self, NO_LOOPBACK_COPIES};
 use super::{LiveError, LiveOptions};
 
 /// An installed capturing program.
@@ -13,6 +17,8 @@ pub(super) struct Tool {
     kind: Kind,
     path: PathBuf,
     via: Via,
+    /// Its filter starts with [`NO_LOOPBACK_COPIES`].
+    excludes_copies: bool,
 }
 
 /// What starts a program.
@@ -111,11 +117,30 @@ pub(super) fn installed() -> Vec<Tool> {
 
 impl Tool {
     pub(super) fn new(kind: Kind, path: PathBuf) -> Self {
-        Self { kind, path, via: Via::Nothing }
+        Self { kind, path, via: Via::Nothing, excludes_copies: false }
     }
 
     pub(super) fn via(self, via: Via) -> Self {
         Self { via, ..self }
+    }
+
+    /// The same program with a filter that needs Linux and libpcap 1.10. None if it has no use for that.
+    pub(super) fn without_loopback_copies(&self, options: &LiveOptions) -> Option<Self> {
+        let can_exclude = self.copies(options) == Copies::OfLoopback && filter::check(&options.filter).is_ok();
+        can_exclude.then(|| Self { excludes_copies: true, ..self.clone() })
+    }
+
+    /// The packets that its count of drops has twice.
+    pub(super) fn copies(&self, options: &LiveOptions) -> Copies {
+        if self.is_own() || self.excludes_copies {
+            Copies::None
+        } else if counts_copies(&options.interface, &options.filter) {
+            Copies::All
+        } else if options.interface == "any" {
+            Copies::OfLoopback
+        } else {
+            Copies::None
+        }
     }
 
     /// The process whose network namespace it runs in.
@@ -176,6 +201,13 @@ impl Tool {
         let LiveOptions { interface, filter, snap_length, buffer, promiscuous, packets, bytes: _ } = options;
         let mut arguments: Vec<String> = Vec::new();
         let mut add = |words: &[&str]| arguments.extend(words.iter().map(|word| (*word).to_owned()));
+        let filter = &if self.excludes_copies {
+            // libpcap filters the first packets itself, and only finds the number of their interface in this header.
+            add(&["-y", "LINUX_SLL2"]);
+            filter::both(NO_LOOPBACK_COPIES, filter)
+        } else {
+            filter.clone()
+        };
         // Join values of the user to their option where possible, because they may start with a dash.
         match self.kind {
             Kind::Own => {

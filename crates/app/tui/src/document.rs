@@ -11,7 +11,9 @@ use kafkascope_inspect::pasted::{Hints, MAX_INPUT, may_be_input};
 use kafkascope_live::Backlog;
 use kafkascope_pipeline::Count;
 use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_traffic::capture::{Captures, OpenError, OpenOptions, Opened, Reread, expand_folders, open_input};
+use kafkascope_traffic::capture::{
+    Captures, OpenError, OpenOptions, Opened, PipeFilter, Reread, expand_folders, open_input,
+};
 use kafkascope_traffic::conversation;
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::{self, Pairs};
@@ -80,6 +82,8 @@ pub struct InputOptions {
     pub topics: Pairs,
     /// Where further names come from.
     pub brokers: Option<Arc<dyn TopicBrokers>>,
+    /// Applies to pipes before they are copied.
+    pub pipe_filter: Option<Arc<dyn PipeFilter>>,
     /// Whether to show the host names that captures have.
     pub has_host_names: bool,
     /// How bytes without a capture are read.
@@ -120,12 +124,13 @@ impl Document {
         paths: &[PathBuf],
         follow: bool,
         stop: Arc<AtomicBool>,
+        pipe_filter: Option<Arc<dyn PipeFilter>>,
         hints: &Hints,
         decoding: DecodeOptions<'static>,
     ) -> anyhow::Result<Self> {
         let name = Self::name_of(paths);
         let files = expand_folders(paths)?;
-        let options = OpenOptions { follow, reread: Reread::Yes, stop };
+        let options = OpenOptions { follow, reread: Reread::Yes, stop, pipe_filter };
         let (refusal, bytes) = match open_input(&files, &options)? {
             Opened::Captures(captures) => {
                 return Ok(Self {

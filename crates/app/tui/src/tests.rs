@@ -196,7 +196,8 @@ fn options() -> Options {
 
 fn open(options: &Options, path: &Path) -> FirstInput {
     FirstInput::Open(
-        Document::open(&[path.to_owned()], false, Arc::default(), &options.input.hints, options.decoding).unwrap(),
+        Document::open(&[path.to_owned()], false, Arc::default(), None, &options.input.hints, options.decoding)
+            .unwrap(),
     )
 }
 

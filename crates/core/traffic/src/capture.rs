@@ -66,7 +66,7 @@ pub(crate) use backlog::{Backlog, Load};
 #[doc(hidden)]
 pub use built_in::BuiltInCapture;
 pub use bytes::ByteOrder;
-pub use captures::{Captures, Damage, OpenError, OpenOptions, Opened, Reread, open_input};
+pub use captures::{Captures, Damage, OpenError, OpenOptions, Opened, PipeFilter, Reread, open_input};
 pub use clocks::Overlap;
 pub use container::unpacked;
 pub use counters::{PacketCounters, PayloadCounters};

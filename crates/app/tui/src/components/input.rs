@@ -6,6 +6,7 @@ mod saving;
 use std::sync::Arc;
 
 use kafkascope_config::action::{Action, Motion};
+use kafkascope_config::user_info::{user_info, without_user_info};
 
 pub(crate) use self::saving::Savable;
 use super::context::Context;
@@ -45,7 +46,7 @@ impl Input {
         let saver = workers.add("saving", move |index, job, context| {
             Saver { index, decoding, zone: zone.clone() }.run(&job, context);
         });
-        let mut opening = Opening::new(&options.input.hints, decoding, workers);
+        let mut opening = Opening::new(&options.input, decoding, workers);
         let mut progress =
             InputProgress::new(Arc::clone(&context.index), &options.subject, options.input.clone(), workers);
         let is_pasted = matches!(first, FirstInput::Open(Document { contents: Contents::Bytes(_), .. }));
@@ -117,6 +118,9 @@ impl Input {
         let path = typed_path(name);
         if name.is_empty() {
             return fail("give the name of a file to open");
+        }
+        if user_info(&path.to_string_lossy()).is_some() {
+            return fail(format!("cannot open {}: no such file", without_user_info(name)));
         }
         if name == "-" || is_device(&path) {
             return fail(format!("cannot open {name}: it isn't a file, a folder or a named pipe"));

@@ -10,7 +10,7 @@ use kafkascope_protocol::dissect::DecodeOptions;
 
 use super::task::OPENING;
 use super::worker::{Worker, Workers};
-use crate::document::{AwaitedDocument, Document};
+use crate::document::{AwaitedDocument, Document, InputOptions};
 use crate::leave_request::Next;
 use crate::pasted::Pasted;
 
@@ -23,9 +23,10 @@ pub(crate) struct Opening {
 }
 
 impl Opening {
-    pub(crate) fn new(hints: &Hints, decoding: DecodeOptions<'static>, workers: &Workers) -> Self {
+    pub(crate) fn new(input: &InputOptions, decoding: DecodeOptions<'static>, workers: &Workers) -> Self {
         let sentence = |error: anyhow::Error| format!("{error:#}");
-        let (file_hints, paste_hints) = (hints.clone(), hints.clone());
+        let (file_hints, paste_hints) = (input.hints.clone(), input.hints.clone());
+        let pipe_filter = input.pipe_filter.clone();
         Self {
             first: workers.add(OPENING, |_, wait: AwaitedDocument, context| {
                 match wait() {
@@ -36,7 +37,8 @@ impl Opening {
             }),
             file: workers.add(OPENING, move |_, path, context| {
                 let stop = Arc::clone(&context.cancelled);
-                context.reply(Document::open(&[path], false, stop, &file_hints, decoding).map_err(sentence));
+                let document = Document::open(&[path], false, stop, pipe_filter.clone(), &file_hints, decoding);
+                context.reply(document.map_err(sentence));
             }),
             paste: workers.add("reading the pasted text", move |_, text: String, context| {
                 context.reply(read_paste(&text, &paste_hints, decoding, &context.cancelled).map_err(sentence));

@@ -13,7 +13,7 @@ use kafkascope_base::time::Time;
 use kafkascope_base::units;
 
 use self::input::Input;
-pub use self::opening::{OpenOptions, Opened, open_input};
+pub use self::opening::{OpenOptions, Opened, PipeFilter, open_input};
 use super::arrival::{Arrival, Pace};
 use super::backlog::Backlog;
 use super::clocks::{self, Overlap};
@@ -72,6 +72,7 @@ pub struct Captures {
     open_hellos: Option<OpenHellos>,
     system_buffer: Option<u64>,
     spool_limit: Option<u64>,
+    pipe_filter: Option<Arc<dyn PipeFilter>>,
     pub(crate) log: DecisionLog,
 }
 
@@ -177,6 +178,7 @@ impl Captures {
             open_hellos: None,
             system_buffer: None,
             spool_limit: None,
+            pipe_filter: None,
             log: DecisionLog::Off,
         }
     }
@@ -382,7 +384,10 @@ impl Captures {
         if let Some(pace) = arrival.pace() {
             reader = pace.timing(reader);
         }
-        let (reader, _) = decompress(name, reader, self.log)?;
+        let (mut reader, _) = decompress(name, reader, self.log)?;
+        if let Some(filter) = &self.pipe_filter {
+            reader = filter.apply(reader);
+        }
         self.add_once(name, reader, reread)?;
         if let Some(pace) = arrival.pace() {
             pace.start();

@@ -1,5 +1,6 @@
 //! The way in for all that a user can name: files, compressed files, folders and pipes.
 
+use std::fmt;
 use std::fs::File;
 use std::io::{self, Cursor, Read, Seek};
 use std::path::{Path, PathBuf};
@@ -24,6 +25,14 @@ pub struct OpenOptions {
     /// Setting it ends followed files and, on Unix, pipes. What has already arrived is still read, and a packet that is
     /// incomplete by then isn't damage. An input that hasn't delivered its header has no packets.
     pub stop: Arc<AtomicBool>,
+    /// Applies to pipes and standard input.
+    pub pipe_filter: Option<Arc<dyn PipeFilter>>,
+}
+
+/// Changes the bytes of a piped capture before they are read or copied to a temporary file.
+pub trait PipeFilter: fmt::Debug + Send + Sync {
+    /// `capture` is already decompressed.
+    fn apply(&self, capture: Box<dyn Read + Send>) -> Box<dyn Read + Send>;
 }
 
 /// What an input has turned out to be.
@@ -50,6 +59,7 @@ pub fn open_input(paths: &[PathBuf], options: &OpenOptions) -> Result<Opened, Op
     let may_be_other = !options.follow && files.len() == 1 && files == paths;
     let mut captures = if options.follow { Captures::following(Arc::clone(&options.stop)) } else { Captures::new() };
     captures.log = DecisionLog::of_main_pass();
+    captures.pipe_filter.clone_from(&options.pipe_filter);
     for path in &files {
         match captures.add_path(path, options)? {
             Addition::Accepted => {}

@@ -1,5 +1,11 @@
-//! Keeps SSH out of a capture. Otherwise, each packet that it carries would be captured again.
+//! Adds exclusions to the user's capture filter.
 
+/// Linux passes a packet on loopback, which is interface 1 in each namespace, to a capture twice. libpcap discards the
+/// outbound copy, but only after it has taken room in the buffer, or was counted as dropped.
+pub const NO_LOOPBACK_COPIES: &str = "not (outbound and ifindex 1)";
+
+/// Keeps SSH out of a capture. Otherwise, each packet that it carries would be captured again.
+///
 /// A filter for all packets but those of sshd's port, which is the last of the four words of `SSH_CONNECTION`. If only
 /// one connection were excluded, two captures of a host would feed each other.
 pub(super) fn exclusion(connection: &str) -> Option<String> {
