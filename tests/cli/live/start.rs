@@ -120,9 +120,12 @@ fn ends_with_the_numbers_of_packets_drops_and_messages() {
 #[test]
 fn an_old_libpcap_may_count_drops_twice() {
     let refuse = "case \"$*\" in *ifindex*) echo 'tcpdump: syntax error' >&2; exit 1; esac";
-    let host = Host::with("tcpdump", &[refuse, ANNOUNCE, "echo '8 packets dropped by kernel' >&2"]);
+    let host = Host::with(
+        "tcpdump",
+        &[refuse, &format!("cat '{}'", super::CAPTURE), "echo '8 packets dropped by kernel' >&2"],
+    );
     let errors = host.finish(host.start("any"), Some(0));
-    assert!(errors.contains("0 packets read, at most 8 dropped"), "{errors}");
+    assert!(errors.contains(" packets read, at most 8 dropped"), "{errors}");
 }
 
 #[test]

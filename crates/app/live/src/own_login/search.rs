@@ -68,8 +68,9 @@ impl Search {
         let token = self.token.needle();
         let whole = self.token.find_iter(payload);
         // Too many payloads end with NUL to remember them all. So any payload may continue after that byte.
-        let tail = payload.len().saturating_sub(token.len() - 1)..payload.len() - 1;
-        let cut_off = tail.filter(|offset| payload.get(*offset) == Some(&0));
+        let tail_start = payload.len().saturating_sub(token.len() - 1);
+        let tail = payload.get(tail_start..payload.len() - 1).unwrap_or_default();
+        let cut_off = memchr::memchr_iter(0, tail).map(|offset| tail_start + offset);
         let starting = whole.chain(cut_off).map(|in_payload| Overlap { in_payload, in_token: 0 });
 
         let by_content = payload.first_chunk().and_then(|run| self.runs.get(run)).into_iter().flatten().copied();
