@@ -175,12 +175,13 @@ impl Inputs {
             fs::copy(draft, folder.path().join(SCHEMAS)).unwrap();
             fs::copy(project_path("tests/data/values/registry.json"), folder.path().join(REGISTRY)).unwrap();
             let mut pasted = String::new();
-            let echo = echoes::connections(twins::SECRETS[twin]).swap_remove(0);
-            let responses = pasted_responses.iter().map(|twins| &twins.frames[twin]);
-            for byte in responses.chain(echo.iter().map(|(_, frame)| frame)).flatten() {
+            for byte in pasted_responses.iter().flat_map(|twins| &twins.frames[twin]) {
                 write!(pasted, "{byte:02x}").unwrap();
             }
             fs::write(folder.path().join("twin.hex"), pasted).unwrap();
+            let echoes = echoes::connections(twins::SECRETS[twin]).concat();
+            let digits: Vec<String> = echoes.iter().map(|(_, frame)| hex_digits(frame)).collect();
+            fs::write(folder.path().join("echoes.hex"), digits.concat()).unwrap();
             folder
         });
         let descriptions =
@@ -278,6 +279,12 @@ fn twins_are_the_same_in_every_output() {
         if let Some(input) = input_of(command.get_name()) {
             compare_all_uses(&inputs, command, input, &mut problems);
         }
+    }
+    // These are requests and responses, so the options that say which of both all bytes are don't apply.
+    let declaration = kafkascope::cli::declaration();
+    let mut options = declaration.find_subcommand("explain").unwrap().get_arguments();
+    for format in uses_of("explain", options.find(|option| option.get_long() == Some("format")).unwrap()) {
+        assert!(inputs.compare(&format!("explain {format} -r echoes.hex"), &mut problems), "{format}");
     }
     report(&problems);
     for line in ["export --show-secrets twin.pcapng", "explain --show-secrets -r twin.hex"] {

@@ -171,17 +171,9 @@ fn as_text(value: &Value) -> String {
 /// What trees have for an empty part of a message with secrets. The table has its empty bytes instead.
 const NOTHING_WITHHELD: &str = "<withheld: 0 bytes>";
 
-/// Whether a row has the claims of an unsigned JSON Web Token.
-fn has_only_its_bytes_withheld(row: &Value) -> bool {
-    row["label"] == "withheld" && as_text(&row["path"]).ends_with(".claims") && !row["value"].is_null()
-}
-
 fn agrees_with_json(row: &Value, node: &Value) -> bool {
     let is_opaque = node["name"] == "compressed" || node["name"] == "partial_batch";
     let value = node.get("wire").unwrap_or(&node["value"]);
-    if has_only_its_bytes_withheld(row) {
-        return row["hex"].is_null() && row["value"] == *value;
-    }
     if row["label"] == "withheld" {
         return row["hex"].is_null()
             && row["value"].is_null()
@@ -209,9 +201,6 @@ fn agrees_with_json(row: &Value, node: &Value) -> bool {
 }
 
 fn agrees_with_text(row: &Value, shown: &str) -> bool {
-    if has_only_its_bytes_withheld(row) {
-        return row["value"] == shown;
-    }
     let Some(hex) = row["hex"].as_str() else { return shown.starts_with("<withheld") };
     if shown == NOTHING_WITHHELD {
         return hex.is_empty();

@@ -99,6 +99,7 @@ impl Withheld {
 
 /// Redacts messages.
 #[derive(Clone)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Redactor<'p> {
     decoding: DecodeOptions<'p>,
     pub(super) level: Level,
