@@ -1,5 +1,6 @@
 use std::collections::BTreeSet;
 
+use kafkascope_protocol::protocol::Secret;
 use kafkascope_protocol::select::FieldPath;
 
 use super::paths::{is_in_contents, is_known};
@@ -19,16 +20,14 @@ fn table(header: &str) -> Vec<Vec<&'static str>> {
 /// Each end of the path of each secret field, alone and in a payload, and in other spellings.
 #[test]
 fn filters_on_secret_fields_may_search_for_a_secret() {
-    use kafkascope_protocol::protocol::Secret;
-    use kafkascope_protocol::select::FieldPath;
-
     let catalog = Catalog::builtin();
     let may_search = |name: &str| {
-        let filter = crate::filter::Filter::parse(&format!("{name} contains x"), &catalog, &crate::zone::Zone::utc());
+        let filter = Filter::parse(&format!("{name} contains x"), &catalog, &Zone::utc());
         filter.map(|filter| filter.may_search_for_secret(&catalog)).map_err(|error| error.message)
     };
-    let mut paths = std::collections::BTreeSet::new();
-    for plan in catalog.names().filter_map(|name| catalog.plan(name, catalog.versions(name).last)) {
+    let mut paths = BTreeSet::new();
+    let plans = catalog.schemas().filter_map(|schema| catalog.plan(&schema.name, schema.valid.last));
+    for plan in plans.filter(|plan| plan.has_secrets()) {
         FieldPath::for_each(plan, |path, field, _| {
             if field.secret != Secret::No {
                 paths.extend((0..path.keys.len()).map(|start| path.keys[start..].join(".")));
