@@ -139,7 +139,7 @@ impl<'p> Redactor<'p> {
     pub(super) fn learn(&mut self, message: &Message<'_, 'p>) {
         let may_have = |body: &Plan| body.has_secrets() || body.has_records();
         if message.layout.context.may_hold_secrets || message.layout.body.is_some_and(may_have) {
-            let options = DecodeOptions { internal_only: true, ..self.decoding.with_topics(message.topics) };
+            let options = self.decoding.with_topics(message.topics).ignoring_batches();
             // The secret of a sealed request is mostly still in its own field.
             let layout = MessageLayout { marks: message.layout.marks.without(Marks::SEALED), ..message.layout };
             Editor::new(self, options, true).run(&layout, message.frame);
@@ -181,7 +181,8 @@ impl<'p> Redactor<'p> {
         }
         self.withheld.repeated += message.masked_echoes().len() as u64;
         let internal_only = self.level == Level::Secrets && !self.searches_records();
-        let options = DecodeOptions { internal_only, ..self.decoding.with_topics(message.topics) };
+        let options =
+            DecodeOptions { internal_only, verifies_batches: false, ..self.decoding.with_topics(message.topics) };
         let mut layout = message.layout;
         let may_hold_secrets = layout.context.may_hold_secrets || layout.body.is_some_and(Plan::has_secrets);
         let is_checking = self.is_checking;

@@ -142,7 +142,7 @@ fn is_fixed_refusal(text: &[u8]) -> bool {
 
 /// Decodes tokens and enclosed messages, but not the records of applications.
 fn options(catalog: &Catalog) -> DecodeOptions<'_> {
-    DecodeOptions { internal_only: true, ..DecodeOptions::new(catalog) }
+    DecodeOptions::new(catalog).ignoring_batches()
 }
 
 /// The last bytes of a span, unless it is in decompressed data.

@@ -4,6 +4,7 @@ use fastrand::Rng;
 use lz4_flex::frame::{BlockMode, FrameEncoder, FrameInfo};
 
 use super::*;
+use crate::dissect::Codec;
 use crate::encode::{LegacyMessage, Record, RecordBatch};
 
 const PRODUCE: Carrier = Carrier::Produce { version: 9, is_transactional: false };
