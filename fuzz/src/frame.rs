@@ -68,7 +68,8 @@ pub fn run(data: &[u8]) {
     check_echoes(catalog, &fit.layout, bytes);
 }
 
-/// Takes the end of the input for the password of its connection. Masking that keeps the length, and whether the message fits.
+/// Takes the end of the input for the password of its connection. Masking that keeps the length, and whether the
+/// message fits.
 fn check_echoes<'p>(catalog: &'p Catalog, layout: &MessageLayout<'p>, bytes: &[u8]) {
     assert!(embedded_passwords(bytes).into_iter().all(|password| bytes.get(password).is_some()));
     let token =

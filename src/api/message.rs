@@ -222,7 +222,8 @@ impl Message {
         Self { schemas: Some(schemas.clone()), ..self }
     }
 
-    /// Decodes the response to this request. If its error messages repeat a secret of the request, they have asterisks there.
+    /// Decodes the response to this request. If its error messages repeat a secret of the request, they have
+    /// asterisks there.
     ///
     /// ```
     /// # let bytes = kafkascope::minimal_request("Metadata", 12)?;

@@ -106,7 +106,8 @@ fn is_marked_sensitive(plan: &Plan, structure: &Struct, input: Bytes<'_>) -> boo
     input.is_none_or(|input| input.as_slice().first() != Some(&0))
 }
 
-/// Checks whether lengths may be wrong, so that a name could include the password after it, and whether a batch has a secret.
+/// Checks whether lengths may be wrong, so that a name could include the password after it, and whether a batch has
+/// a secret.
 #[allow(clippy::struct_excessive_bools, reason = "independent findings")]
 struct Probe<'p> {
     options: Option<DecodeOptions<'p>>,

@@ -130,8 +130,8 @@ fn has_own_secrets(layout: &MessageLayout<'_>) -> bool {
     layout.context.may_hold_secrets || layout.body.is_some_and(Plan::has_secrets)
 }
 
-/// Whether a text is what Kafka says to every wrong login. It repeats nothing, and masking a word of it would reveal a password
-/// such as `password`.
+/// Whether a text is what Kafka says to every wrong login. It repeats nothing, and masking a word of it would reveal a
+/// password such as `password`.
 fn is_fixed_refusal(text: &[u8]) -> bool {
     const BEFORE_MECHANISM: &[u8] =
         b"Authentication failed during authentication due to invalid credentials with SASL mechanism ";
