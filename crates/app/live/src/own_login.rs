@@ -3,6 +3,7 @@
 //! Asking a broker for topic names with PLAIN and without TLS sends the password in clear text, and a capture that is
 //! running sees that. So it is overwritten in each packet, before anything else gets the packet.
 
+mod refusal;
 mod search;
 #[cfg(test)]
 mod tests;
@@ -15,6 +16,7 @@ use std::sync::Arc;
 
 use kafkascope_traffic::capture::{ByteOrder, IpFragment, LinkType, Packet, PacketLayout, PipeFilter, segment};
 
+use self::refusal::Refusals;
 use self::search::Search;
 use super::blocks::{Blocks, Format, Kind};
 
@@ -36,6 +38,7 @@ pub(super) struct Masked<R> {
 #[derive(Debug)]
 struct Masker {
     search: Search,
+    refusals: Refusals,
     blocks: Blocks,
     /// How many bytes at the start of `blocks` are masked, and haven't been passed on yet.
     ready: usize,
@@ -82,6 +85,7 @@ impl<R> Masked<R> {
     pub(super) fn mask(&mut self, login: &OwnLogin) {
         self.masker = Some(Masker {
             search: Search::new(&login.0),
+            refusals: Refusals::new(&login.0),
             blocks: Blocks::new(),
             ready: 0,
             links: Vec::new(),
@@ -125,7 +129,7 @@ impl Masker {
                 && let Some(link) = self.links.get(record.interface as usize)
                 && let Some(packet) = block.get_mut(record.data)
             {
-                mask_packet(&mut self.search, *link, packet, record.original_length);
+                mask_packet(&mut self.search, &mut self.refusals, *link, packet, record.original_length);
             } else {
                 self.search.mask(block, Some(self.position));
             }
@@ -134,15 +138,18 @@ impl Masker {
     }
 }
 
-fn mask_packet(search: &mut Search, link: LinkType, bytes: &mut [u8], original_length: u32) {
+fn mask_packet(search: &mut Search, refusals: &mut Refusals, link: LinkType, bytes: &mut [u8], original_length: u32) {
     let packet = Packet::again(link, bytes, original_length);
-    let (payload, sequence) = if let Ok(segment) = segment(&packet) {
+    let (payload, sequence, ends) = if let Ok(segment) = segment(&packet) {
         let start = segment.place.offset as usize;
-        (start..start + segment.payload.len(), Some(segment.sequence))
+        (start..start + segment.payload.len(), Some(segment.sequence), Some((segment.source, segment.destination)))
     } else {
-        (PacketLayout::of(link, bytes, original_length).data, IpFragment::of(&packet).as_ref().map(sequence_of))
+        (PacketLayout::of(link, bytes, original_length).data, IpFragment::of(&packet).as_ref().map(sequence_of), None)
     };
-    let is_overwritten = search.mask(bytes.get_mut(payload).unwrap_or_default(), sequence);
+    let payload = bytes.get_mut(payload).unwrap_or_default();
+    let has_token = search.mask(payload, sequence);
+    let has_copy = ends.is_some_and(|(source, destination)| refusals.mask(source, destination, payload, has_token));
+    let is_overwritten = has_token || has_copy;
     // A checksum would help to guess the password, even if the snap length has cut that off.
     if is_overwritten || bytes.len() < original_length as usize {
         PacketLayout::of(link, bytes, original_length).seal(bytes, is_overwritten);

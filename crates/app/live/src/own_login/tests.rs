@@ -159,3 +159,25 @@ fn damaged_captures_keep_their_length() {
         assert_eq!(masked("sesame", &bytes, random.usize(1..99)).len(), bytes.len());
     }
 }
+
+#[test]
+fn a_copy_is_masked_only_in_the_answer_to_the_login() {
+    let from_broker = |payload: &[u8]| {
+        let mut packet = tcp_packet(1, payload);
+        packet[12..20].rotate_left(4);
+        packet[20..24].rotate_left(2);
+        PacketLayout::of(LinkType::RAW, &packet, packet.len() as u32).seal(&mut packet, true);
+        packet
+    };
+    let conversation = |password: &str| {
+        let refusal = format!("bad password {password}");
+        let packets = [
+            tcp_packet(1, &token(password)),
+            from_broker(refusal.as_bytes()),
+            tcp_packet(99, b"next"),
+            from_broker(b"orders"),
+        ];
+        capture(&packets, usize::MAX, false)
+    };
+    assert_eq!(masked("orders", &conversation("orders"), 7), conversation("******"));
+}
