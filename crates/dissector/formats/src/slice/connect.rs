@@ -76,23 +76,82 @@ impl Form {
     }
 }
 
+/// Last words of settings that say something about a secret, as in `token.timeout.ms`. Their values are ordinary words and
+/// numbers, which must not be masked throughout a capture.
+const ABOUT_SECRETS: [&str; 19] = [
+    "class",
+    "enabled",
+    "endpoint",
+    "file",
+    "location",
+    "mode",
+    "ms",
+    "name",
+    "path",
+    "policy",
+    "provider",
+    "seconds",
+    "source",
+    "timeout",
+    "tokenizer",
+    "type",
+    "uri",
+    "url",
+    "username",
+];
+
 /// The value of a sensitive setting, or the passwords in a URL.
 fn secrets_of_setting<'v>(name: &str, value: &'v [u8], catalog: &Catalog) -> Vec<&'v [u8]> {
     // `${file:/secrets.properties:password}` only says where the worker finds the value.
     let is_reference = |text: &[u8]| text.starts_with(b"${") && memchr::memchr(b'}', text) == Some(text.len() - 1);
+    let has_http_login = memmem::find(&value.to_ascii_lowercase(), b"authorization:").is_some();
     let is_url = memmem::find(value, b"://").is_some() || value.starts_with(b"jdbc:");
-    let mut secrets = if catalog.is_sensitive(name.replace(['_', '-'], ".").as_bytes()) {
+    let mut secrets = if names_secret(name, catalog) || has_http_login {
         vec![value]
-    } else if !is_url {
-        Vec::new()
-    } else if value.contains(&b'\\') {
-        // Masking only a part could cut an escape sequence.
-        if embedded_passwords(&unescaped(value)).is_empty() { Vec::new() } else { vec![value] }
+    } else if is_url {
+        secrets_of_url(value)
     } else {
-        embedded_passwords(value).into_iter().filter_map(|password| value.get(password)).collect()
+        Vec::new()
     };
     secrets.retain(|secret| !secret.is_empty() && !is_reference(secret));
     secrets
+}
+
+fn names_secret(name: &str, catalog: &Catalog) -> bool {
+    let dotted = dotted(name);
+    let last_word = dotted.rsplit('.').next().unwrap_or_default();
+    let is_sensitive = catalog.is_sensitive(dotted.as_bytes()) || catalog.is_sensitive(name.as_bytes());
+    last_word == "pass" || is_sensitive && !ABOUT_SECRETS.contains(&last_word)
+}
+
+/// `accessKey`, `access-key` and `ACCESS_KEY` as `access.key`.
+fn dotted(name: &str) -> String {
+    let mut dotted = String::new();
+    let mut follows_lower_case = false;
+    for character in name.chars() {
+        if follows_lower_case && character.is_ascii_uppercase() {
+            dotted.push('.');
+        }
+        follows_lower_case = character.is_ascii_lowercase();
+        dotted.push(if matches!(character, '_' | '-') { '.' } else { character.to_ascii_lowercase() });
+    }
+    dotted
+}
+
+/// Its passwords, or all of it if it isn't clear where they end.
+fn secrets_of_url(url: &[u8]) -> Vec<&[u8]> {
+    let passwords = embedded_passwords(&unescaped(url));
+    if passwords.is_empty() {
+        // Oracle writes `user/password@host`, and people don't escape the slashes in a password.
+        let login = url.iter().rposition(|byte| *byte == b'@').and_then(|end| url.get(..end)).unwrap_or_default();
+        let after_scheme = memmem::find(login, b"://").and_then(|scheme| login.get(scheme + 3..)).unwrap_or(login);
+        return if after_scheme.contains(&b'/') && after_scheme.contains(&b':') { vec![url] } else { Vec::new() };
+    }
+    // Masking only a part could cut an escape sequence. SQL Server quotes with braces.
+    if url.contains(&b'\\') || memmem::find(url, b"={").is_some() {
+        return vec![url];
+    }
+    passwords.into_iter().filter_map(|password| url.get(password)).collect()
 }
 
 fn string_contents(json: &[u8]) -> Option<&[u8]> {
@@ -222,6 +281,27 @@ mod tests {
             ("connector-x", "[1]"),
         ] {
             assert_eq!(secrets(catalog, key, value), [""; 0], "{key}");
+        }
+    }
+
+    #[test]
+    fn tells_secrets_from_settings_about_them() {
+        let catalog = &Catalog::builtin();
+        for (name, value, is_secret) in [
+            ("camel.kamelet.aws-s3-sink.accessKey", "a", true),
+            ("db.pass", "a", true),
+            ("http.headers", "Authorization: Bearer a", true),
+            ("connection.url", "jdbc:oracle:thin:scott/a@db:1521/shop", true),
+            ("connection.url", "jdbc:sqlserver://db;password={a;b}", true),
+            ("connection.url", "mysql://app:a/b@db", true),
+            ("connection.url", "jdbc:oracle:thin:@db:1521/shop", false),
+            ("token.url", "https://alice@login/token", false),
+            ("token.timeout.ms", "300000", false),
+            ("secret.name", "orders", false),
+            ("tokenizer", "standard", false),
+        ] {
+            let expected = Vec::from_iter(is_secret.then_some(value.as_bytes()));
+            assert_eq!(secrets_of_setting(name, value.as_bytes(), catalog), expected, "{name}={value}");
         }
     }
 

@@ -33,7 +33,16 @@ pub fn embedded_passwords(text: &[u8]) -> Vec<Range<usize>> {
             passwords.push(value);
         }
     }
+    passwords.extend(memmem::find_iter(text, b" \"").filter_map(|space| quoted_after_name(text, space)));
     passwords
+}
+
+/// The password in `password "secret"`, given the offset of the space. Brokers quote it when they miss the `=`.
+fn quoted_after_name(text: &[u8], space: usize) -> Option<Range<usize>> {
+    let name = text.get(..space)?.rsplit(|byte| ends_value(*byte) || *byte == b'=').next()?;
+    let start = space + 2;
+    let value = start..start + quoted_length(text.get(start..)?, b'"');
+    (!value.is_empty() && Sensitivity::of_configuration(name) == Sensitivity::Sensitive).then_some(value)
 }
 
 fn ends_value(byte: u8) -> bool {
@@ -71,6 +80,7 @@ mod tests {
     fn finds_passwords_in_options_and_urls() {
         let jaas = r#"Module required username="a password=b" password = "c \" d" user_bob='e' token=f&g;"#;
         assert_eq!(passwords(jaas), [r#"c \" d"#, "e", "f&g"]);
+        assert_eq!(passwords(r#"Module required username "a" password "b";"#), ["b"]);
         assert_eq!(passwords("mongodb://alice:p@ss@db:27017/shop"), ["p@ss"]);
         assert_eq!(passwords("jdbc:postgresql://db:5432/shop?user=app&password=one&ssl=true"), ["one"]);
         assert_eq!(passwords("jdbc:sqlserver://db:1433;user=app;PWD=two;encrypt=true"), ["two"]);
