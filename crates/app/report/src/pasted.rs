@@ -20,7 +20,9 @@ pub fn violations<'p>(mut input: MessageInput<'_, 'p>, decoding: DecodeOptions<'
 
 /// Nothing shows whether messages were left out, so what rests on all earlier traffic can't be claimed.
 fn is_wanted(finding: &Finding) -> bool {
-    finding.side.is_some() && finding.misfit.is_none() && !finding.info.needs_history
+    // People paste the smallest instance of a request to see its layout, and its defaults are often such values.
+    let is_refused_value = finding.info.name == "malformed-request" && finding.kind == Some("value");
+    !is_refused_value && finding.side.is_some() && finding.misfit.is_none() && !finding.info.needs_history
 }
 
 fn line(finding: &Finding) -> String {
