@@ -122,8 +122,9 @@ fn every_output_counts_a_wrong_crc() {
     // These have no closing summary of one capture, or need a terminal or traffic.
     const UNTRIED: [&str; 5] = ["slice", "diff", "open", "live", "proxy"];
     let root = kafkascope::cli::declaration();
-    let reads_captures =
-        |command: &&clap::Command| command.get_arguments().any(|option| option.get_long() == Some("tour"));
+    let reads_captures = |command: &&clap::Command| {
+        command.get_arguments().any(|option| option.get_long() == Some("tour") && !option.is_hide_set())
+    };
     let commands =
         root.get_subcommands().filter(reads_captures).filter(|command| !UNTRIED.contains(&command.get_name()));
     let lines: Vec<String> = commands
@@ -192,4 +193,26 @@ fn check_counts_the_records_that_it_may_not_decompress() {
         |options: &[&str]| crate::words(&stdout(&[&["check", file.path().to_str().unwrap()], options].concat()));
     assert!(report(&["--max-inflate=100"]).contains("Incomplete: 200 records not decompressed"));
     assert!(!report(&[]).contains("Incomplete"));
+}
+
+#[test]
+fn check_reads_the_whole_batches_of_a_response_that_is_cut() {
+    let records = [wrong_crc(&sound(0)), sound(1).encode()].concat();
+    let [request, response] = exchange(Carrier::Consumer, 0, &records);
+    let mut capture = Capture::new(&[]);
+    capture.push(Side::Request, &request, &[]);
+    capture.push(Side::Response, &response[..response.len() - 100], &[]);
+    let findings = crate::piped(&["check", "--only=corrupt-batch", "--format=json", "-"], capture.bytes);
+    let findings: Value = serde_json::from_slice(&findings).unwrap();
+    assert_eq!(crate::elements(&findings).map(|finding| &finding["evidence"][0]["message"]).collect::<Vec<_>>(), [2]);
+}
+
+#[test]
+fn a_wrong_crc_at_the_start_of_a_snapshot_is_a_fault() {
+    use base64::Engine;
+    let records = base64::engine::general_purpose::STANDARD.encode(wrong_crc(&sound(0)));
+    let topics = json!([{ "name": "__cluster_metadata", "partitions": [{ "unalignedRecords": records }] }]);
+    let response = json!({ "api": "FetchSnapshot", "apiVersion": 0, "type": "response", "body": { "topics": topics } });
+    let capture = crate::piped(&["encode", "--format=pcapng"], response.to_string());
+    assert_eq!(crate::piped(&["list", "-f", "fault", "--fields=type", "-"], capture), b"response\n");
 }

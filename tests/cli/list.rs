@@ -49,7 +49,7 @@ fn metadata_response(topic: &[u8]) -> Vec<u8> {
 
 /// A Produce v0 request with one message of format 0: offset, size, checksum, magic, attributes, null key, value.
 const PRODUCE: &[u8] = b"\0\x01\0\0\0\x64\0\0\0\x01\0\x06orders\0\0\0\x01\0\0\0\x01\0\0\0\x1b\
-    \0\0\0\0\0\0\0\0\0\0\0\x0f\x11\x22\x33\x44\0\0\xff\xff\xff\xff\0\0\0\x01v";
+    \0\0\0\0\0\0\0\0\0\0\0\x0f\xd2\x0c\xbf\xf5\0\0\xff\xff\xff\xff\0\0\0\x01v";
 const NOT_LEADER: &[u8] = b"\0\0\0\x01\0\x06orders\0\0\0\x01\0\0\0\x01\0\x06\xff\xff\xff\xff\xff\xff\xff\xff";
 
 fn sample() -> Capture {
@@ -541,13 +541,11 @@ fn counts_messages_with_faults() {
     let mut capture = sample();
     capture.push(CLIENT, &request(3, 0, 9, &[0, 0, 0, 1, 1, 156, 1, 2, 3]), &[]);
     capture.push(CLIENT, &request(3, 0, 10, &[0, 0, 0, 9]), &[]);
+    // The checksum doesn't fit this value.
+    capture.push(CLIENT, &request(0, 0, 11, &[PRODUCE.strip_suffix(b"v").unwrap(), b"w"].concat()), &[]);
     let path = write_file(&folder, "faults.pcapng", &capture.bytes);
-    // The list doesn't decode records. The checksum of the one in #3 is wrong.
-    for (arguments, count) in
-        [(&["list"] as &[_], 2), (&["export"], 3), (&["export", "--format", "tree"], 3), (&["show"], 3)]
-    {
-        let expected = format!("kafkascope: {count} messages with faults\n");
-        assert_eq!(stderr(&run(&[arguments, &[&path]].concat())), expected);
+    for arguments in [&["list"] as &[_], &["export"], &["export", "--format", "tree"], &["show"]] {
+        assert_eq!(stderr(&run(&[arguments, &[&path]].concat())), "kafkascope: 3 messages with faults\n");
     }
     // Only selected messages are decoded.
     assert_eq!(stderr(&run(&["show", &path, "-m", "5"])), "kafkascope: 1 message with faults\n");

@@ -94,8 +94,7 @@ fn compare_batch(seen: &Batch, node: Node) {
 }
 
 fn compare_producer(seen: Row<'_, '_>, batch: Node) {
-    let is_compressed = batch.int("Attributes") & 7 != 0;
-    batch.expect("key", &seen.int(Field::Key), &batch.first_key().filter(|_| !is_compressed).map(key_hash));
+    batch.expect("key", &seen.int(Field::Key), &batch.first_key().map(key_hash));
     for (field, name) in
         [(Field::ProducerId, "ProducerId"), (Field::ProducerEpoch, "ProducerEpoch"), (Field::Sequence, "BaseSequence")]
     {

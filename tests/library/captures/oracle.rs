@@ -124,7 +124,9 @@ fn pipelined_exchanges() {
             segments.extend(bytes.chunks(1460).map(|segment| (side, segment.to_vec())));
         }
     }
-    let decoded = decode(&catalog, vec![pcapng(&segments, &[])], Options::default(), &[]);
+    // Kafka's random messages have the same texts as secrets and as error messages.
+    let options = Options { show_secrets: true, ..Options::default() };
+    let decoded = decode(&catalog, vec![pcapng(&segments, &[])], options, &[]);
 
     let mut problems = Vec::new();
     for (side, expected) in ["request", "response"].into_iter().zip(&expected) {

@@ -581,6 +581,22 @@ impl<'p> Collector<'_, '_, 'p> {
         }
     }
 
+    /// Validates the whole batches of a records field whose end is missing. The field starts at this position.
+    #[cold]
+    fn validate_cut_records(&mut self, position: u32) {
+        let is_compact = self.message.layout.body.is_some_and(|plan| plan.top().flexible);
+        let length = if is_compact { wire::length_compact } else { wire::length32 };
+        let field = self.message.frame.get(position as usize..).unwrap_or_default();
+        let Ok((captured, _)) = length(Bytes::new(field)) else { return };
+        let whole = BatchInfo::batches(captured.as_slice()).map(|(_, batch)| batch.len()).sum();
+        let (records, _) = captured.split(whole);
+        if !records.is_empty() {
+            let (records, start) = (records.as_slice(), self.position_of(records.as_slice()));
+            self.observation
+                .validate(&mut self.validator, RecordsField { row: self.current, records, start, batches: 0..0 });
+        }
+    }
+
     /// The position in the frame at which some of its bytes start.
     fn position_of(&self, bytes: &[u8]) -> u32 {
         bytes.as_ptr().addr().wrapping_sub(self.message.frame.as_ptr().addr()) as u32
@@ -753,6 +769,8 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
         self.observation.is_suspect |= is_suspect(fault);
         if !matches!(fault.kind, FaultKind::Truncated { .. }) {
             self.observation.fault.get_or_insert_with(|| Box::new(fault.clone()));
+        } else if self.needs.findings && fault.name == "Records" {
+            self.validate_cut_records(fault.span.start);
         }
     }
 }

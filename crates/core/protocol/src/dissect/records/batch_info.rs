@@ -87,11 +87,13 @@ impl BatchInfo {
         })
     }
 
-    /// Whether the bytes start with a complete batch that has a valid checksum.
+    /// Whether a part of a snapshot starts with a complete batch. Its checksum proves that, or its offset if it is the first one.
     pub(super) fn starts_whole(self, bytes: Bytes<'_>) -> bool {
         let NextBatch::Complete { total, .. } = next_batch(bytes.as_slice()) else { return false };
         let whole = bytes.as_slice().get(..total).and_then(Self::read);
-        whole.is_some_and(|info| info.magic == self.magic && info.crc_valid)
+        whole.is_some_and(|info| {
+            info.magic == self.magic && (info.crc_valid || info.magic == 2 && info.base_offset == 0)
+        })
     }
 
     /// Codec and flags as text.
