@@ -36,6 +36,8 @@ pub(crate) struct Case {
     pub needs_harm: bool,
     /// It is left out if another finding is about its subject.
     pub is_fallback: bool,
+    /// Other findings can be its consequences, which are then shown by their headlines.
+    pub can_be_cause: bool,
     /// Bounds of the problem's start that its tally doesn't show.
     earliest: Option<Time>,
     latest: Option<Time>,
@@ -107,6 +109,7 @@ impl Cases {
             is_prominent: self.info.is_prominent,
             needs_harm: false,
             is_fallback: false,
+            can_be_cause: true,
             places: Vec::new(),
             node: None,
             earliest: None,

@@ -99,7 +99,9 @@ struct Search<'c> {
 impl<'c> Search<'c> {
     fn new(cases: &'c [Case], cluster: &dyn Fn(&Case) -> Option<ClusterKey>) -> Self {
         let mut index = HashMap::<_, Vec<usize>>::default();
-        for (position, case) in cases.iter().enumerate().filter(|(_, case)| case.severity > Severity::Note) {
+        for (position, case) in
+            cases.iter().enumerate().filter(|(_, case)| case.can_be_cause && case.severity > Severity::Note)
+        {
             let all_keys =
                 [Link::HostOrBroker, Link::Topic, Link::Member].into_iter().flat_map(|link| keys(case, link));
             for key in all_keys.collect::<HashSet<Key>>() {

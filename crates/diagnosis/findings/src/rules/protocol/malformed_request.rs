@@ -30,7 +30,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for broken in violation::of_finding(cx, cx.rule) {
         // Only refused values come with their figures.
         if let Some(figures) = &broken.violation.figures {
-            violation::add(cx, cases, broken, figures.clone());
+            // The finding about the broker's error must stay whole, because it quotes the broker's own reason.
+            violation::add(cx, cases, broken, figures.clone()).can_be_cause = false;
         }
     }
     for (broken, malformed) in malformed_messages(cx, cx.rule) {
@@ -161,6 +162,23 @@ mod tests {
         let field = finding.evidence[0].field.as_ref().unwrap();
         // 18 bytes of size and header, 18 until the partitions, 69 for the first one, and the index.
         assert_eq!((&*field.path, field.offset, field.length), ("topicData[0].partitionData[1].records", 109, 4));
+    }
+
+    #[test]
+    fn a_refused_value_does_not_hide_what_the_broker_said() {
+        let mut scenario = Scenario::new();
+        let request = [("groupId", text("g")), ("memberId", text("m")), ("rebalanceTimeoutMs", int(1000))];
+        let response = [("errorCode", int(42)), ("errorMessage", text("TopicPartitions must be empty"))];
+        for _ in 0..3 {
+            scenario.exchange(Link("shop", 1, 1), ApiKey::CONSUMER_GROUP_HEARTBEAT, 1, &request, &response);
+        }
+        let findings = check(scenario.capture);
+        assert!(findings.iter().any(|finding| finding.kind == Some("value")), "{findings:?}");
+        let rejected = findings.iter().find(|finding| finding.info.name == "rejected-request").unwrap();
+        assert!(
+            rejected.caused_by.is_none() && rejected.summary.contains("TopicPartitions must be empty"),
+            "{rejected:?}"
+        );
     }
 
     #[test]
