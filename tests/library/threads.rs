@@ -22,8 +22,8 @@ fn a_refused_thread_is_an_error() {
         test.args(["-c", &format!("ulimit -v {limit_kib} && exec \"$@\""), "sh"]).arg(std::env::current_exe().unwrap());
         test.args(["--exact", "threads::a_refused_thread_is_an_error", "--test-threads=1"]);
         let output = test.env(LIMITED, "1").env("RUST_MIN_STACK", (STACK_GIB << 30).to_string()).output().unwrap();
-        let text = String::from_utf8_lossy(&output.stdout);
-        assert!(text.contains("1 passed"), "{threads} threads: {text}");
+        let printed = String::from_utf8_lossy(&output.stdout);
+        assert!(printed.contains("1 passed"), "{threads} threads: {printed}");
     }
 }
 

@@ -29,8 +29,8 @@ pub(crate) struct ProblemJob {
 }
 
 /// The first message before the known problem whose row has a mark.
-pub(crate) fn find_marked<'p>(
-    index: &MessageIndex<'p>,
+pub(crate) fn find_marked(
+    index: &MessageIndex<'_>,
     job: &ProblemJob,
     context: &JobContext<'_, SearchReply>,
 ) -> Option<u64> {

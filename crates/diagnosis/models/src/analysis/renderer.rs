@@ -133,8 +133,9 @@ impl<'p> AnalysisRenderer<'p> {
             part.counts.count(message, observation, &part.observations, self.interval, is_copy);
         }
         let faults = FaultSummary::of(observation.fault.as_deref().map(std::slice::from_ref).unwrap_or_default());
-        let faulty = faults.faulty || observation.has_corrupt_batch || self.has_malformed_records(message, observation);
-        FaultSummary { faulty, ..faults }
+        let is_malformed =
+            faults.faulty || observation.has_corrupt_batch || self.has_malformed_records(message, observation);
+        FaultSummary { faulty: is_malformed, ..faults }
     }
 
     /// Some flaws of batches that can be read also make their message malformed. The decoder says which.

@@ -565,7 +565,7 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
             }
             Value::Bytes(Some(bytes)) if level == Level::All => _ = self.mask(span, bytes.len() as u32),
             Value::String(Some(name)) if level < Level::All && is_name(member) && !self.redactor.is_verifying => {
-                self.disguise(span, name)
+                self.disguise(span, name);
             }
             Value::String(Some(text)) => self.scrub_text(span, text),
             Value::Bytes(bytes) => {

@@ -54,7 +54,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         let mut inner = Walker::<dyn Visitor<'p>>::new(&mut mistakes, self.missing, self.context);
         inner.complete = self.complete;
         inner.is_request = self.is_request;
-        inner.path = self.path.clone();
+        inner.path.clone_from(&self.path);
         inner.secret_policy = self.secret_policy;
         inner.alignment = self.alignment;
         // It halts if the message is cut within the field, which the caller finds out too.

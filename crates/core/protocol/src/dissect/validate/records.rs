@@ -128,7 +128,7 @@ impl Check<'_> {
         }
     }
 
-    /// Checks an OffsetDelta that may be wrong. `next` is the one after that of the record before.
+    /// Checks an offset delta that may be wrong. `next` is the one after that of the record before.
     fn offset_delta(&mut self, contents: &Contents<'_>, index: i32, delta: i64, next: i64) {
         // Compaction leaves gaps. A LastOffsetDelta that is too low for the count has its own rule.
         let highest = if self.is_produced() { next } else { contents.header.last_offset_delta.max(index).into() };
