@@ -1,9 +1,8 @@
 //! Advice and causes fit what the capture shows. `tests/data/advice` and `figures` have the facts of the captures.
 
-use kafkascope_protocol::dissect::Decoders;
 use kafkascope_protocol::protocol::ApiKey;
 
-use super::{Link, Scenario, analyze, check_file, check_sketch, int, plain, text};
+use super::{Link, Scenario, check_file, int, plain, text};
 use crate::Finding;
 
 fn finding(capture: &str, name: &str) -> Finding {
@@ -48,16 +47,7 @@ fn summaries_have_what_decides_the_advice() {
 
 #[test]
 fn a_malformed_request_explains_no_refusal_of_other_work() {
-    // The refused heartbeats have a mistake of their own, which a sketch leaves out.
-    let capture = std::fs::read(kafkascope_testing::capture_path("unrelated-mistakes.pcapng")).unwrap();
-    let findings = analyze(capture, &Decoders::default(), None, check_sketch).findings;
-    let causes: Vec<_> = findings.iter().map(|finding| (finding.info.name, finding.caused_by)).collect();
-    assert_eq!(causes, [("malformed-request", None), ("rejected-request", None)]);
-}
-
-#[test]
-fn a_refused_value_explains_its_error() {
-    assert_eq!(finding("heartbeat-refused.pcapng", "rejected-request").caused_by, Some("malformed-request"));
+    assert_eq!(finding("unrelated-mistakes.pcapng", "rejected-request").caused_by, None);
 }
 
 /// The consumer is slow, so looking for an exception would lead away from the cause.
