@@ -42,7 +42,7 @@ struct Masker {
     blocks: Blocks,
     /// How many bytes at the start of `blocks` are masked, and haven't been passed on yet.
     ready: usize,
-    /// Of each interface of the current section. A pcap file has one.
+    /// The link type of each interface in the current section. A pcap file has one.
     links: Vec<LinkType>,
     /// The number of bytes so far. It takes the place of sequence numbers where no packets are recognized.
     position: u32,

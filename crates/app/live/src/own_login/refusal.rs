@@ -13,7 +13,7 @@ const MAX_LOGINS: usize = 1 << 12;
 
 pub(super) struct Refusals {
     password: SecretSet,
-    /// By the addresses of client and broker.
+    /// How far each login has got. The key is the address of its client and that of its broker.
     logins: HashMap<(SocketAddr, SocketAddr), Login>,
 }
 

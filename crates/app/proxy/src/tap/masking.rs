@@ -28,7 +28,7 @@ pub struct Masker {
 struct Writer {
     redactor: Redactor<'static>,
     catalog: &'static Catalog,
-    /// Those of all connections, because a recording is passed on. The assembler masks each connection's own.
+    /// The secrets of all connections, because a recording is passed on. The assembler masks each connection's own.
     secrets: KnownSecrets,
     connections: HashMap<u64, Streams>,
     output: Output,

@@ -114,7 +114,7 @@ struct Probe<'p> {
     is_out_of_step: bool,
     has_fault: bool,
     has_batches: bool,
-    /// That of the current configuration in a batch.
+    /// How sensitive the configuration in the current record is, going by its name.
     sensitivity: Sensitivity,
     has_secret_in_batch: bool,
 }

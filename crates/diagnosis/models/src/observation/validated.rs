@@ -18,7 +18,7 @@ const MAX_DIGESTS: usize = 1 << 16;
 #[derive(Debug, Clone, Default)]
 pub(super) struct Validated {
     flawed: Vec<Flawed>,
-    /// Those of all fields, in wire order.
+    /// The digests of the records in all fields, in wire order.
     digests: Vec<RecordDigest>,
     /// Records in batches that were too large to be decompressed.
     unread_records: u64,

@@ -33,7 +33,7 @@ enum Form {
 /// Follows the keys and values of a message's records.
 #[derive(Debug, Default)]
 pub(super) struct Records {
-    /// That of the current record.
+    /// The form that the key of the current record announces for its value.
     form: Option<Form>,
 }
 

@@ -87,7 +87,7 @@ impl<'p> Fields<'p> {
         })
     }
 
-    /// Those among some bytes of the frame that repeat a secret.
+    /// The parts of a byte range in which the frame repeats a secret.
     pub(super) fn echoes(&self, bytes: Range<u32>) -> impl Iterator<Item = Range<u32>> {
         let earlier = self.echoes.partition_point(|echo| echo.end <= bytes.start as usize);
         let overlapping = self.echoes.iter().skip(earlier).take_while(move |echo| echo.start < bytes.end as usize);
