@@ -321,7 +321,9 @@ impl<'a, 'p> Finder<'a, 'p> {
         }
         let is_only_message = messages.len() == 1;
         for (number, DumpedMessage { mut envelope, mut frame, unmasked, .. }) in (1..).zip(messages) {
-            if let Some(unmasked) = unmasked.filter(|_| self.decoding.show_secrets) {
+            if self.decoding.show_secrets
+                && let Some(unmasked) = unmasked
+            {
                 frame = unmasked;
                 envelope.layout.marks = envelope.layout.marks.without(Marks::MASKED_ECHO);
             }

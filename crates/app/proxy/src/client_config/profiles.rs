@@ -140,7 +140,7 @@ impl Profiles {
             list.to_owned()
         } else if sources.is_complete() {
             get(ACTIVE).unwrap_or_default().to_owned()
-        } else if let Some(list) = written(ACTIVE).filter(|_| has_no_client) {
+        } else if has_no_client && let Some(list) = written(ACTIVE) {
             list.to_owned()
         } else {
             // Quarkus names the files of its profiles as Spring does.

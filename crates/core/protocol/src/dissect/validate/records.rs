@@ -99,7 +99,9 @@ impl Check<'_> {
         if !rest.is_empty() || header.records_count < 0 {
             return None;
         }
-        if let Some(latest) = latest.filter(|_| !info.is_log_append_time()) {
+        if !info.is_log_append_time()
+            && let Some(latest) = latest
+        {
             self.timestamps(contents, latest, has_max_timestamp);
         }
         Some(())

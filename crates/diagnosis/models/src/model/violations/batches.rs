@@ -116,8 +116,11 @@ impl Inspected<'_, '_> {
 
 /// Blames the broker if it has answered a valid batch with `CORRUPT_MESSAGE`.
 pub(super) fn check_refusal(append: &Append<'_, '_>, known: &Known<'_>, violations: &mut Violations) {
+    if append.error != Some(CORRUPT_MESSAGE) {
+        return;
+    }
     let request = append.request;
-    let Some(response) = append.response.filter(|_| append.error == Some(CORRUPT_MESSAGE)) else { return };
+    let Some(response) = append.response else { return };
     let Some(found) = append.row.carried().map(|carried| carried.examined) else { return };
     // A broker may refuse a whole request for the batch of one partition.
     let is_valid = found.is_valid && request.flawed().next().is_none() && request.fault.is_none();
