@@ -23,18 +23,21 @@ use std::thread::available_parallelism;
 use kafkascope_pipeline::{CaptureInput, Input, Renderer, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, MessageLayout};
 use kafkascope_protocol::protocol::Plan;
+use kafkascope_protocol::select::TopicIdReader;
 use kafkascope_query::filter::{Filter, Matcher, Source};
 use kafkascope_query::zone::Zone;
 use kafkascope_report::findings::Only;
-use kafkascope_traffic::capture::{Captures, Damage};
+use kafkascope_report::inferred_topics;
+use kafkascope_traffic::capture::{Captures, Damage, Reread, Rewindable, Spool};
 use kafkascope_traffic::conversation::{self, Options};
 use kafkascope_traffic::stream::KeyLog;
+use kafkascope_traffic::topic_sources::MAX_AHEAD;
 
 pub use self::exchange::{Violations, check_exchange};
 pub use self::findings::{Finding, Report, Severity};
 use self::items::{Item, Items};
 pub use self::records::{Record, Records, Role};
-use super::capture::topic_names;
+use super::capture::{STREAM_NAME, topic_names};
 use super::{Capture, CapturedMessage, Error, RecordSchemas, SCHEMAS};
 
 impl Capture {
@@ -108,7 +111,22 @@ impl Capture {
     /// If messages were read already. Damage isn't an error: see [`Report::is_damaged`].
     pub fn analyze(mut self) -> Result<Report, Error> {
         self.check_unread()?;
-        Report::new(self.take_question(), &Only::default())
+        let copied = self.copy_stream()?;
+        Report::new(Question { early_damage: copied, ..self.take_question() }, &Only::default())
+    }
+
+    /// Replaces a stream with a temporary copy if the filter asks for topics, which any later message may name. Returns the
+    /// errors of that. Without a folder for temporary files, the report says what the filter has missed.
+    fn copy_stream(&mut self) -> Result<Vec<Damage>, Error> {
+        if !self.filter.as_ref().is_some_and(Filter::asks_for_topics) || Spool::new().is_err() {
+            return Ok(Vec::new());
+        }
+        let Some(stream) = self.stream.take().and_then(Rewindable::rewind) else { return Ok(Vec::new()) };
+        let mut captures = Captures::new();
+        captures.add_stream(STREAM_NAME, stream, Reread::Yes)?;
+        let (copies, errors) = captures.into_copies()?;
+        self.reading.captures = copies;
+        Ok(errors)
     }
 
     /// The next message that matches the filter.
@@ -129,12 +147,14 @@ impl Capture {
 
     fn take_question(&mut self) -> Question {
         self.has_started = true;
+        self.forget_start();
         Question {
             captures: std::mem::replace(&mut self.reading.captures, Captures::new()),
             options: Options::default(),
             keys: self.keys.take().unwrap_or_default(),
             schemas: self.schemas.clone().unwrap_or_default(),
             filter: self.filter.clone(),
+            early_damage: Vec::new(),
         }
     }
 }
@@ -146,6 +166,8 @@ struct Question {
     keys: KeyLog,
     schemas: RecordSchemas,
     filter: Option<Filter>,
+    /// Damage that was found while the captures were copied.
+    early_damage: Vec<Damage>,
 }
 
 impl Question {
@@ -155,14 +177,15 @@ impl Question {
         on_damage: impl FnMut(&Damage) + 'static,
         read: impl for<'p> FnOnce(Input<'_, 'p>, DecodeOptions<'p>) -> T,
     ) -> T {
-        let Self { mut captures, options, keys, schemas, mut filter } = self;
+        let Self { mut captures, options, keys, schemas, mut filter, mut early_damage } = self;
         let decoding = DecodeOptions { decoders: Some(&schemas.0), ..DecodeOptions::new(&SCHEMAS) };
-        let early_damage = std::iter::from_fn(|| captures.peek_time().err()).collect();
+        early_damage.extend(std::iter::from_fn(|| captures.peek_time().err()));
         if let (Some(filter), Ok(Some(first))) = (&mut filter, captures.peek_time()) {
             filter.resolve_times(first, &|time| Some(captures.opener()?()?.reaches(time)));
         }
+        let look_ahead = if filter.as_ref().is_some_and(Filter::asks_for_topics) { u64::MAX } else { MAX_AHEAD };
         let input = CaptureInput {
-            topics: topic_names(&captures, &keys),
+            topics: topic_names(&captures, &keys, look_ahead),
             options,
             keys,
             filter: filter.map(|filter| Matcher::new(Arc::new(filter), decoding)),
@@ -172,22 +195,22 @@ impl Question {
             on_damage: Box::new(on_damage),
             ..CaptureInput::new(captures, &SCHEMAS)
         };
-        read(Input::Captures(Box::new(input)), decoding)
+        read(Input::Captures(Box::new(inferred_topics::for_filter(input, &SCHEMAS))), decoding)
     }
 }
 
 impl Item for CapturedMessage {
     const UNIT: Unit = Unit::Messages;
-    type Reader<'p> = MessageCopier;
+    type Reader<'p> = MessageCopier<'p>;
 
-    fn reader(_: DecodeOptions<'_>) -> MessageCopier {
-        MessageCopier
+    fn reader(_: DecodeOptions<'_>) -> MessageCopier<'_> {
+        MessageCopier(TopicIdReader::default())
     }
 }
 
-pub(super) struct MessageCopier;
+pub(super) struct MessageCopier<'p>(TopicIdReader<'p>);
 
-impl<'p> Renderer<'p> for MessageCopier {
+impl<'p> Renderer<'p> for MessageCopier<'p> {
     type Part = Items<CapturedMessage>;
 
     fn message(
@@ -201,7 +224,8 @@ impl<'p> Renderer<'p> for MessageCopier {
         let MessageLayout { side, header, body, has_size, truncated, context, marks } = message.layout;
         let (header, body) = (embedded(header), embedded(body));
         let layout = MessageLayout { side, header, body, has_size, truncated, context, marks };
-        part.push(CapturedMessage::new(message, layout), message.frame.len());
+        let topic_inferred = message.has_inferred_topic(&mut self.0);
+        part.push(CapturedMessage { topic_inferred, ..CapturedMessage::new(message, layout) }, message.frame.len());
         FaultSummary::default()
     }
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use kafkascope_base::threads::Refused;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Cut, MessageLayout, TopicNames};
-use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::capture::{Captures, Reread, Rewindable};
 use kafkascope_traffic::conversation::{self, MessageKind, MessageReader, MessageSink, Options};
 use kafkascope_traffic::losses::{Loss, Totals};
 use kafkascope_traffic::reading::{PacketSink, Reading, Step};
@@ -18,6 +18,9 @@ use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources;
 
 use super::{Error, Message, RecordSchemas, SCHEMAS};
+
+/// What errors call the source of [`Capture::from_reader`].
+pub(super) const STREAM_NAME: &str = "capture";
 
 /// A capture file, read as an iterator over its Kafka messages.
 ///
@@ -39,6 +42,8 @@ pub struct Capture {
     /// TLS secrets, until they are passed on before the first packet.
     pub(super) keys: Option<KeyLog>,
     pub(super) schemas: Option<RecordSchemas>,
+    /// The source of [`Capture::from_reader`], until it is known whether a report needs a copy of it.
+    pub(super) stream: Option<Rewindable>,
     pub(super) has_started: bool,
     is_finished: bool,
     /// The number of damaged parts so far.
@@ -77,6 +82,8 @@ pub struct CapturedMessage {
     pub forwarded: bool,
     /// It was encoded from Kafka's request log, which has left out the records of the real message.
     pub lacks_records: bool,
+    /// It has a topic id whose name was inferred from fetches and commits, because a filter asks for topics.
+    pub topic_inferred: bool,
     /// The request or response.
     pub decoded: Message,
 }
@@ -115,8 +122,9 @@ impl Capture {
     /// If it can't be read or isn't a capture.
     pub fn from_reader(reader: impl Read + Send + 'static) -> Result<Self, Error> {
         let mut packets = Captures::new();
-        packets.add_stream("capture", reader, Reread::No)?;
-        Ok(Self::new(packets))
+        let stream = Rewindable::new(Box::new(reader));
+        packets.add_stream(STREAM_NAME, stream.clone(), Reread::No)?;
+        Ok(Self { stream: Some(stream), ..Self::new(packets) })
     }
 
     fn new(packets: Captures) -> Self {
@@ -126,6 +134,7 @@ impl Capture {
             reading,
             keys: Some(KeyLog::default()),
             schemas: None,
+            stream: None,
             has_started: false,
             is_finished: false,
             input_errors: 0,
@@ -179,14 +188,15 @@ impl Capture {
     /// # Ok::<_, kafkascope::Error>(())
     /// ```
     pub fn missing(&self) -> Option<Vec<String>> {
+        #[cfg(feature = "analysis")]
+        if let Some(matches) = &self.matches {
+            let summary = matches.summary.as_ref()?;
+            return Some(summary.totals().losses().filter_map(Loss::note).chain(summary.missed.note()).collect());
+        }
         Some(self.totals()?.losses().filter_map(Loss::note).collect())
     }
 
     fn totals(&self) -> Option<Totals> {
-        #[cfg(feature = "analysis")]
-        if let Some(matches) = &self.matches {
-            return matches.summary.as_ref().map(kafkascope_pipeline::Summary::totals);
-        }
         let Reading { captures, messages: reader, .. } = &self.reading;
         self.is_finished.then(|| Totals {
             packets: reader.packets(),
@@ -199,11 +209,17 @@ impl Capture {
         })
     }
 
+    /// Stops keeping the bytes of a stream.
+    pub(super) fn forget_start(&mut self) {
+        drop(self.stream.take().map(Rewindable::rewind));
+    }
+
     /// Processes the next packet, or the buffered data after the last one.
     fn advance(&mut self) -> Result<(), Error> {
         if let Some(keys) = self.keys.take() {
             if !std::mem::replace(&mut self.has_started, true) {
-                let topics = topic_names(&self.reading.captures, &keys);
+                self.forget_start();
+                let topics = topic_names(&self.reading.captures, &keys, topic_sources::MAX_AHEAD);
                 self.reading.messages.use_topics(&topics);
             }
             self.reading.messages.use_keys(keys);
@@ -249,10 +265,10 @@ impl fmt::Debug for Capture {
     }
 }
 
-/// The names of topics that are stored in captures, or that later messages have.
-pub(super) fn topic_names(captures: &Captures, keys: &KeyLog) -> TopicNames {
+/// The names of topics that are stored in captures, or that the messages in their first `limit` bytes have.
+pub(super) fn topic_names(captures: &Captures, keys: &KeyLog, limit: u64) -> TopicNames {
     let stored = topic_sources::stored(captures);
-    topic_sources::looking_ahead(&stored, captures, &SCHEMAS, &Options::default(), keys, topic_sources::MAX_AHEAD)
+    topic_sources::looking_ahead(&stored, captures, &SCHEMAS, &Options::default(), keys, limit)
 }
 
 impl Iterator for Capture {
@@ -294,6 +310,7 @@ impl CapturedMessage {
             cut_off: message.cut() == Some(Cut::Close),
             forwarded: message.is_forwarded(),
             lacks_records: message.lacks_records(),
+            topic_inferred: false,
             decoded: Message {
                 // The caller can still ask for secrets.
                 frame: message.as_sent().frame.to_vec(),

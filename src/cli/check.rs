@@ -54,7 +54,7 @@ pub(super) fn run(arguments: &CheckArgs, context: &Context) -> anyhow::Result<En
         verdict: Cell::new(None),
     };
     let outcome = reading::read_as(
-        FormatTraits { is_whole: is_page, rereads: is_page, ..FormatTraits::default() },
+        FormatTraits { is_whole: is_page, rereads: is_page, notes_inferences: true, ..FormatTraits::report() },
         &|input, options, out| findings::write(input, &check, options, out),
         context,
     );
@@ -63,7 +63,7 @@ pub(super) fn run(arguments: &CheckArgs, context: &Context) -> anyhow::Result<En
     if outcome.as_ref().is_err_and(|error| !exit::is_broken_pipe(error)) {
         return outcome;
     }
-    judge(check.verdict.get(), level)
+    Ok(judge(check.verdict.get(), level)?.or(outcome.ok()))
 }
 
 /// The result of `--fail-on`.

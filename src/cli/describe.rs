@@ -27,6 +27,10 @@ pub(super) fn run(arguments: &DescribeArgs, context: &Context) -> anyhow::Result
         subject: context.input.subject(),
         files: typed_files(context),
     };
-    let traits = FormatTraits { is_whole: describe.format == DescribeFormat::Html, ..FormatTraits::default() };
+    let traits = FormatTraits {
+        is_whole: describe.format == DescribeFormat::Html,
+        notes_inferences: true,
+        ..FormatTraits::report()
+    };
     reading::read_as(traits, &|input, options, out| describe::write(input, &describe, options, out), context)
 }

@@ -116,9 +116,7 @@ fn messages(
 fn read(files: &[(&PathBuf, Vec<Numbers>)], keep: reading::Write<'_>, context: &Context) -> anyhow::Result<End> {
     let mut end = End::Done;
     for (file, numbers) in files {
-        if reading::collect(file, &name(file), numbers, keep, context)? == End::Damaged {
-            end = End::Damaged;
-        }
+        end = reading::collect(file, &name(file), numbers, keep, context)?.or(Some(end));
     }
     Ok(end)
 }

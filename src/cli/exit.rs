@@ -15,10 +15,19 @@ pub(super) enum End {
     Found,
     /// An input is damaged or truncated; everything readable was processed.
     Damaged,
+    /// A filter has judged messages of a stream before their topics had names.
+    Partial,
     /// A signal ended the terminal UI, or the command of a proxy.
     Signal(i32),
     /// The command of a proxy has failed with this exit code.
     Command(u8),
+}
+
+impl End {
+    /// This end, unless it is [`End::Done`] and an earlier step has had another.
+    pub(super) fn or(self, earlier: Option<Self>) -> Self {
+        if self == Self::Done { earlier.unwrap_or(self) } else { self }
+    }
 }
 
 /// Reports an error and returns the exit code.
@@ -26,7 +35,7 @@ pub(super) fn code(outcome: anyhow::Result<End>) -> u8 {
     match outcome {
         Ok(End::Done) => 0,
         Ok(End::Found) => 1,
-        Ok(End::Damaged) => 3,
+        Ok(End::Damaged | End::Partial) => 3,
         Ok(End::Command(code)) => code,
         // The convention of shells.
         Ok(End::Signal(signal)) => u8::try_from(signal).map_or(u8::MAX, |signal| signal.saturating_add(128)),

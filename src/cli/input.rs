@@ -185,6 +185,13 @@ impl Input {
         }
     }
 
+    /// Says which names of topics are guesses.
+    pub(super) fn report_inferences(&self, names: &TopicNames) {
+        if let Some(note) = names.inference_note() {
+            self.terminal.note(&note.replacen("Inferred", "inferred", 1));
+        }
+    }
+
     /// Says which names of topics are wrong, and how to get missing ones unless the user `knows_how`.
     pub(super) fn report_topics(&self, names: &TopicNames, knows_how: bool) {
         self.topics.report(names, knows_how, self.count.is_some());

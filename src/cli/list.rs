@@ -13,7 +13,6 @@ use super::context::Context;
 use super::exit::End;
 use super::formats::ListFormat;
 use super::reading::{self, FormatTraits, Write};
-use super::topics::SecondReading;
 use super::{export, filter};
 
 pub(super) fn run(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
@@ -40,19 +39,24 @@ fn folded(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
             bail!("--fold has no CSV; use --format ndjson, or `kafkascope stats --by FIELD --format csv`")
         }
     };
-    let write: Write<'_> = &|input, options, out| {
-        // --count is for a quick look, and the inference needs all messages.
-        let again = if context.input.count.is_some() { None } else { SecondReading::of(&input) };
-        let infer_topics = || again.as_ref().and_then(|again| again.infer_topics(options.decoding)).unwrap_or_default();
-        fold::write(input, format, columns.as_ref(), &infer_topics, options, out)
+    let write: Write<'_> = &|input, options, out| fold::write(input, format, columns.as_ref(), options, out);
+    let traits = FormatTraits {
+        has_exchanges: true,
+        is_whole: true,
+        // --count is for a quick look, and the inference needs all messages. A field may have been chosen for the id.
+        wants_inferred_names: context.input.count.is_none() && columns.is_none(),
+        notes_inferences: format == FoldFormat::Text,
+        ..FormatTraits::default()
     };
-    let traits = FormatTraits { has_exchanges: true, is_whole: true, ..FormatTraits::default() };
     reading::read_as(traits, write, context)
 }
 
 fn lines(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
     if arguments.exchanges && !arguments.fields.is_empty() {
         bail!("the fields of exchanges are a table; add --format csv or --format ndjson");
+    }
+    if arguments.events {
+        return reading::read_as(FormatTraits::report(), &arguments.format().write, context);
     }
     let Some(columns) = filter::columns(&arguments.fields, context)? else {
         return reading::read(arguments.format(), context);

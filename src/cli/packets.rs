@@ -17,6 +17,7 @@ use kafkascope_index::{IndexError, Indexer, MessageIndex};
 use kafkascope_os::signals;
 use kafkascope_pipeline::{Numbers, Summary, fill_in_order};
 use kafkascope_query::filter::Filter;
+use kafkascope_report::inferred_topics;
 use kafkascope_traffic::capture::Reread;
 use kafkascope_traffic::topic_sources::learning_brokers_on_demand;
 
@@ -166,6 +167,9 @@ fn run(
     let indexer = Indexer::new(&index, captures, input.conversation.clone());
     indexer.with_keys(keys).with_topics(&topics).run(&AtomicBool::new(false));
     interruption::end_of_input();
+    if let Some(filter) = &filter {
+        inferred_topics::prepare_index(&index, filter, &AtomicBool::new(false));
+    }
     let mut counting = filter.clone();
     let omissions = counting.as_mut().map(Filter::count_omissions);
     let matches = counting.map(|filter| matching(&index, options.decoding, filter)).unwrap_or_default();
@@ -197,6 +201,7 @@ fn run(
     for text in text.as_deref().into_iter().chain(note).chain(no_match).chain(omissions.note_on_period().as_deref()) {
         context.terminal.note(text);
     }
+    input.report_inferences(&index.topics());
     input.report_topics(&index.topics(), true);
     if is_json {
         // Nothing can be done about a closed standard error.

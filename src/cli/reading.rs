@@ -1,7 +1,7 @@
 //! Reads captures and writes their messages: `list`, `show`, `export`, and `live` without the terminal UI.
 
 use std::io::{self, Write as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -15,7 +15,8 @@ use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::values::Patience;
 use kafkascope_query::filter::{Filter, Matcher, Source};
-use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_report::inferred_topics;
+use kafkascope_traffic::capture::{Captures, InputDescription, Reread, Spool};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::{conversation, topic_sources};
 
@@ -45,6 +46,12 @@ pub(super) struct FormatTraits {
     pub(super) is_browsed: bool,
     /// It reads the captures more than once.
     pub(super) rereads: bool,
+    /// It prints nothing before the end of its input.
+    pub(super) is_report: bool,
+    /// It shows inferred names of topics even if no filter asks for topics, but has no models of its own.
+    pub(super) wants_inferred_names: bool,
+    /// Its output says which names of topics are inferred.
+    pub(super) notes_inferences: bool,
     /// How long decoding may wait for a schema registry.
     pub(super) patience: Patience,
 }
@@ -52,6 +59,11 @@ pub(super) struct FormatTraits {
 impl FormatTraits {
     pub(super) fn of(format: &Format) -> Self {
         Self { has_exchanges: format.has_exchanges, ..Self::default() }
+    }
+
+    /// The traits of `stats`, `check` and their like.
+    pub(super) fn report() -> Self {
+        Self { is_report: true, ..Self::default() }
     }
 
     /// The traits of `list`, `show` and `records`.
@@ -68,7 +80,7 @@ pub(super) fn read(format: &Format, context: &Context) -> anyhow::Result<End> {
 /// Like [`read`], for a format that depends on arguments.
 pub(super) fn read_as(traits: FormatTraits, format: Write<'_>, context: &Context) -> anyhow::Result<End> {
     let keys = prepare(traits, context)?;
-    let captures = context.input.open(if traits.rereads { Reread::Yes } else { Reread::No }, interruption::stop())?;
+    let captures = context.input.open(reread(traits, &context.input.files, context), interruption::stop())?;
     interruption::listen(captures.description(), context.input.follow)?;
     write(captures, keys, traits, format, context)
 }
@@ -82,12 +94,29 @@ pub(super) fn collect(
     context: &Context,
 ) -> anyhow::Result<End> {
     let files = [file.to_owned()];
-    let traits = FormatTraits::default();
+    let traits = FormatTraits::report();
     filter_for(traits, context)?;
     let keys = context.input.keys_for(&files)?;
     context.input.given_topics(&keys)?;
-    let captures = context.input.open_only(&files, Reread::No, interruption::stop())?;
+    let captures = context.input.open_only(&files, reread(traits, &files, context), interruption::stop())?;
     process(captures, keys, traits, numbers, keep, Some(name), context)
+}
+
+/// Whether the packets of these files have to be kept. Without a folder for temporary files, a pipe stays a stream.
+fn reread(traits: FormatTraits, files: &[PathBuf], context: &Context) -> Reread {
+    let has_pipe = || !InputDescription::before_opening(files, context.input.follow).can_be_read_again;
+    let is_copied = waits_for_names(traits, context) && has_pipe() && Spool::new().is_ok();
+    if traits.rereads || is_copied { Reread::Yes } else { Reread::No }
+}
+
+/// Whether a command reads a pipe to its end first, because any later message may name a topic that the filter asks for.
+/// A limit on the messages has to end even an endless pipe.
+fn waits_for_names(traits: FormatTraits, context: &Context) -> bool {
+    let input = &context.input;
+    (traits.is_report || traits.is_whole)
+        && input.filter.as_ref().is_some_and(Filter::asks_for_topics)
+        && input.count.is_none()
+        && !input.follow
 }
 
 /// Reports an unsuitable filter, and unreadable key logs and names of topics, before waiting for packets.
@@ -119,14 +148,11 @@ fn process(
     collected: Option<&str>,
     context: &Context,
 ) -> anyhow::Result<End> {
-    // All that is read only once is printed like a stream, so that the output doesn't depend on its timing.
-    let grows = !captures.description().can_look_ahead();
     let prefix = collected.map(|name| format!("{name}: ")).unwrap_or_default();
     let Context { input, output, terminal } = context;
     // Like the catalog, they must outlive the messages that `diff` keeps.
     let decoders = Box::leak(Box::new(input.decoders.with_patience(traits.patience)));
     let decoding = DecodeOptions { decoders: Some(decoders), ..input.decoding };
-    let format_options = FormatOptions { is_live: grows, ..output.style.format_options(decoding) };
     let mut filter = filter_for(traits, context)?;
     let omissions = filter.as_mut().map(Filter::count_omissions);
     let selects_messages = !traits.has_exchanges && !traits.selects_records && !traits.counts_records;
@@ -135,6 +161,14 @@ fn process(
         terminal.note(note);
     }
     let mut writer = if collected.is_none() { Some(output.open()?) } else { None };
+    let mut early_damage = Vec::new();
+    if waits_for_names(traits, context) && captures.can_become_copies() {
+        (captures, early_damage) = captures.into_copies()?;
+        interruption::end_of_input();
+    }
+    // All that is read only once is printed like a stream, so that the output doesn't depend on its timing.
+    let grows = !captures.description().can_look_ahead();
+    let format_options = FormatOptions { is_live: grows, ..output.style.format_options(decoding) };
     // The command may run for as long as its input grows, so the file has to be visible at once.
     // Formats that are only valid as a whole, such as web pages and Parquet, still replace it at the end.
     if grows
@@ -149,7 +183,7 @@ fn process(
     let has_keys = keys.has_sources();
 
     let progress = if grows { None } else { terminal.progress(progress_text(&captures, &keys)) };
-    let early_damage = std::iter::from_fn(|| captures.peek_time().err()).collect();
+    early_damage.extend(std::iter::from_fn(|| captures.peek_time().err()));
     if let (Some(filter), Ok(Some(first))) = (&mut filter, captures.peek_time()) {
         filter.resolve_times(first, &|time| Some(captures.opener()?()?.reaches(time)));
     }
@@ -157,10 +191,9 @@ fn process(
     let limit = look_ahead_limit(traits, filter.as_ref(), context);
     let opener = captures.opener();
     let all = all_messages(captures, input.catalog, &input.conversation, keys.clone(), &topics, limit);
-    let topics = all.topics.clone();
     let filter = filter.map(Arc::new);
     let matcher = filter.clone().map(|filter| Matcher::new(filter, format_options.decoding));
-    let selected = CaptureInput {
+    let mut selected = CaptureInput {
         early_damage,
         selection: Selection::new(numbers.to_vec(), input.count),
         filter: matcher.as_ref().map(Matcher::for_thread),
@@ -171,6 +204,11 @@ fn process(
         }),
         ..all
     };
+    selected = inferred_topics::for_filter(selected, input.catalog);
+    if traits.wants_inferred_names && !selected.topics.may_infer() {
+        selected = inferred_topics::on_demand(selected, input.catalog);
+    }
+    let topics = selected.topics.clone();
     let messages = Input::Captures(Box::new(selected));
     let following = if grows { input.topics.follow(&topics) } else { None };
     let mut summary = match &mut writer {
@@ -202,6 +240,9 @@ fn process(
     if collected.is_none() {
         input.report_values();
     }
+    if !traits.notes_inferences {
+        input.report_inferences(&topics);
+    }
     input.report_topics(&topics, has_hint);
     // This comes after the counts of keys and values, which its trials would raise.
     if no_match.is_some() && collected.is_none() && !terminal.is_quiet {
@@ -219,7 +260,10 @@ fn process(
     if let Some(writer) = &mut writer {
         writer.publish()?;
     }
-    Ok(if summary.input_errors > 0 { End::Damaged } else { End::Done })
+    if summary.input_errors > 0 {
+        return Ok(End::Damaged);
+    }
+    Ok(if summary.missed.messages > 0 { End::Partial } else { End::Done })
 }
 
 /// The pipeline's input for all messages, on one thread, with damage only counted. The first `look_ahead` bytes are
@@ -263,7 +307,12 @@ fn filter_for(traits: FormatTraits, context: &Context) -> anyhow::Result<Option<
 /// How many bytes of the captures are searched for names. A terminal may get an id instead of a name, but never other messages
 /// than a pipe.
 fn look_ahead_limit(traits: FormatTraits, filter: Option<&Filter>, context: &Context) -> u64 {
-    if traits.is_browsed && context.output.style.device.is_terminal() && !filter.is_some_and(Filter::depends_on_names) {
+    if filter.is_some_and(Filter::asks_for_topics) {
+        u64::MAX
+    } else if traits.is_browsed
+        && context.output.style.device.is_terminal()
+        && !filter.is_some_and(Filter::depends_on_names)
+    {
         topic_sources::MAX_AHEAD_ON_TERMINAL
     } else {
         topic_sources::MAX_AHEAD

@@ -13,6 +13,7 @@ use kafkascope_index::matching::matching;
 use kafkascope_index::{Indexer, MessageIndex};
 use kafkascope_os::signals;
 use kafkascope_query::filter::Filter;
+use kafkascope_report::inferred_topics;
 use kafkascope_report::kafka_traffic::kafka_traffic;
 use kafkascope_traffic::capture::Reread;
 
@@ -53,6 +54,9 @@ pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<En
         .run(&AtomicBool::new(false));
     interruption::end_of_input();
     is_indexed.store(true, Ordering::Relaxed);
+    if let Some(filter) = &filter {
+        inferred_topics::prepare_index(&index, filter, &AtomicBool::new(false));
+    }
     let matches = filter.clone().map(|filter| matching(&index, decoding, filter));
     // Matching reads the files again, which can fail too.
     let status = index.status();
@@ -82,7 +86,8 @@ pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<En
     drop(progress);
     let _complete = signals::defer();
     output.publish()?;
-    context.input.report_topics(&topics, false);
+    input.report_inferences(&index.topics());
+    input.report_topics(&index.topics(), false);
     if context.output.style.has_json_summary {
         let mut json = saved.json(&index);
         if let Some(object) = json.as_object_mut() {

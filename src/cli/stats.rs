@@ -18,7 +18,7 @@ pub(super) fn run(arguments: &StatsArgs, context: &Context) -> anyhow::Result<En
     let query = Query::new(by, interval, sort.as_deref(), top.map(usize::from), context.input.catalog);
     let query = query.map_err(anyhow::Error::msg)?;
     reading::read_as(
-        FormatTraits { counts_records: query.counts_records(), ..FormatTraits::default() },
+        FormatTraits { counts_records: query.counts_records(), notes_inferences: true, ..FormatTraits::report() },
         &|input, options, out| stats::write(input, &query, format, options, out),
         context,
     )

@@ -3,7 +3,6 @@
 mod brokers;
 
 use std::fmt::Display;
-use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::sync::{Arc, OnceLock};
@@ -16,15 +15,12 @@ use kafkascope_config::ConfigError;
 use kafkascope_config::topics::paths;
 use kafkascope_config::user_info::user_info;
 use kafkascope_config::values::Setting;
-use kafkascope_formats::grouping::fold::InferredTopics;
-use kafkascope_pipeline::{CaptureInput, Input, Summary};
-use kafkascope_protocol::dissect::{Contradiction, DecodeOptions, MAX_TOPICS, TopicNames, topic_name, uuid_text};
+use kafkascope_pipeline::Summary;
+use kafkascope_protocol::dissect::{Contradiction, MAX_TOPICS, TopicNames, topic_name, uuid_text};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_proxy::address::Address;
 use kafkascope_proxy::topic_names;
 use kafkascope_query::filter::literal;
-use kafkascope_report::inferred_topics;
-use kafkascope_traffic::capture::Captures;
 use kafkascope_traffic::conversation::Options;
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::{self, Pairs};
@@ -62,44 +58,6 @@ impl Source {
         }
         let address = topic_names::parse_url(&text).map_err(|cause| anyhow!("--topics: {cause}"))?;
         Ok(Self::Broker { address, answer: OnceLock::new() })
-    }
-}
-
-/// What it takes to read captures once more, for the names that only the models can infer.
-pub(super) struct SecondReading {
-    captures: Captures,
-    options: Options,
-    keys: KeyLog,
-    topics: TopicNames,
-    jobs: NonZeroUsize,
-}
-
-impl SecondReading {
-    /// `None` for a stream.
-    pub(super) fn of(input: &Input<'_, '_>) -> Option<Self> {
-        let Input::Captures(input) = input else { return None };
-        Some(Self {
-            captures: input.captures.opener()?()?,
-            options: input.options.clone(),
-            keys: input.keys.clone(),
-            topics: input.topics.clone(),
-            jobs: input.jobs,
-        })
-    }
-
-    /// `None` if the first reading has found a name for each id.
-    pub(super) fn infer_topics(&self, decoding: DecodeOptions<'static>) -> Option<InferredTopics> {
-        if self.topics.unnamed() == 0 {
-            return None;
-        }
-        let input = CaptureInput {
-            options: self.options.clone(),
-            keys: self.keys.clone(),
-            topics: self.topics.fork(),
-            jobs: self.jobs,
-            ..CaptureInput::new(self.captures.opener()?()?, decoding.catalog)
-        };
-        Some(inferred_topics::infer(Input::Captures(Box::new(input)), decoding))
     }
 }
 

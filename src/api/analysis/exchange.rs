@@ -100,7 +100,14 @@ fn examine(request: &[u8], response: Option<&[u8]>) -> Result<Report, Error> {
     let mut captures = Captures::new();
     captures.add_stream("exchange", Cursor::new(capture), Reread::No)?;
     let options = Options { decode_as: vec![(Endpoint::from(BROKER.port()), true)], ..Options::default() };
-    let question = Question { captures, options, keys: KeyLog::default(), schemas: RecordSchemas::new(), filter: None };
+    let question = Question {
+        captures,
+        options,
+        keys: KeyLog::default(),
+        schemas: RecordSchemas::new(),
+        filter: None,
+        early_damage: Vec::new(),
+    };
     Report::new(question, &Only::protocol())
 }
 

@@ -8,7 +8,7 @@ use kafkascope_base::units::counted;
 use kafkascope_document::Contents;
 use kafkascope_models::model;
 use kafkascope_pipeline::{Renderer, Rows, Unit};
-use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, uuid_text};
 use kafkascope_query::names::code_name;
 use kafkascope_query::records::{self, Decoding, Found};
 use kafkascope_traffic::conversation::Message;
@@ -45,6 +45,10 @@ pub struct Record {
     pub forwarded: bool,
     /// Name of the topic, or its id if the capture doesn't have the name. `None` if the message is damaged.
     pub topic: Option<String>,
+    /// The name was inferred from fetches and commits, because a filter asks for topics.
+    pub topic_inferred: bool,
+    /// Id of the topic, if its message has it or an earlier one has shown it. It tells a deleted topic from a new one.
+    pub topic_id: Option<String>,
     /// Index of the partition. `None` if the message is damaged.
     pub partition: Option<i32>,
     /// Offset in the log. A produced record only has one if the capture shows that the broker assigned it.
@@ -154,6 +158,8 @@ impl<'p> Renderer<'p> for RecordReader<'p> {
                 role,
                 forwarded: message.is_forwarded(),
                 topic: batch.topic.as_deref().map(str::to_owned),
+                topic_inferred: batch.has_inferred_topic,
+                topic_id: batch.topic_id_in(message).map(uuid_text),
                 partition: batch.partition,
                 offset: record.offset,
                 timestamp: record.timestamp,
@@ -177,7 +183,7 @@ impl Record {
     fn size(&self) -> usize {
         let length = |bytes: &Option<Vec<u8>>| bytes.as_ref().map_or(0, Vec::len);
         let headers: usize = self.headers.iter().map(|it| size_of_val(it) + it.0.len() + length(&it.1)).sum();
-        let names: usize = self.client_id.iter().chain(&self.topic).map(String::len).sum();
+        let names: usize = self.client_id.iter().chain(&self.topic).chain(&self.topic_id).map(String::len).sum();
         length(&self.key) + length(&self.value) + headers + names
     }
 }

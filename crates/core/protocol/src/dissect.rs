@@ -94,8 +94,8 @@ pub use secrets::shapes::{after_client_id, fits_exactly, is_bare_token, starts_w
 pub(crate) use skip::Skipper;
 pub use token::{MAX_TOKEN, jwt_json, sasl_name};
 pub use topics::{
-    BrokerIdentity, ClusterKey, Contradiction, Evidence, LateNames, LookAhead, MAX_TOPICS, NameHistory, Topic, TopicId,
-    TopicList, TopicNames, topic_name, uuid_of, uuid_text, write_uuid,
+    BrokerIdentity, ClusterKey, Contradiction, Evidence, Inference, Inferences, LateNames, Lifetime, LookAhead,
+    MAX_TOPICS, NameHistory, Topic, TopicId, TopicList, TopicNames, topic_name, uuid_of, uuid_text, write_uuid,
 };
 pub use tree::{Children, Node, NodeKind, Tree, TreeMemory};
 pub use validate::{Carrier, Flaw, Gravity, ReadRecord, Validation, Validator, validate};

@@ -6,6 +6,7 @@ pub mod text;
 use std::sync::Arc;
 
 use kafkascope_protocol::dissect::{BatchInfo, DecodedValue, TopicId};
+use kafkascope_traffic::conversation::Message;
 
 use self::history::BatchHistory;
 use crate::cell::{Contents, Header};
@@ -16,6 +17,8 @@ pub struct Batch {
     pub topic: Option<Arc<str>>,
     /// Set if the message has it.
     pub topic_id: Option<TopicId>,
+    /// The name for that id is inferred.
+    pub has_inferred_topic: bool,
     pub partition: Option<i32>,
     pub info: Option<BatchInfo>,
     /// Number of records found.
@@ -33,6 +36,11 @@ pub struct Batch {
 }
 
 impl Batch {
+    /// The id of its topic, if its message has it or the messages up to that one have shown it.
+    pub fn topic_id_in(&self, message: &Message<'_, '_>) -> Option<TopicId> {
+        self.topic_id.or_else(|| message.topic_id(self.topic.as_deref()?))
+    }
+
     /// Position of the record that was found last, from 0.
     pub fn position(&self) -> u32 {
         u32::try_from(self.records.saturating_sub(1)).unwrap_or(u32::MAX)

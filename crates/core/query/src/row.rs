@@ -10,6 +10,7 @@ use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_protocol::dissect::{ClientId, DecodeOptions, TopicNames, uuid_of};
 use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_protocol::select::TopicIdReader;
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{AnsweredRequest, MIN_WAIT, Message, MessageKind};
 use kafkascope_traffic::stream::ConnectionId;
@@ -204,6 +205,8 @@ impl Row {
     }
 }
 
+/// The note beside a message or record that is shown under an inferred name.
+pub const INFERRED_TOPIC: &str = "topic name inferred";
 /// Connections whose endpoints are cached as text.
 const MAX_ENDPOINTS: usize = 4096;
 /// Maximum length of a client id, in characters.
@@ -216,6 +219,7 @@ const TYPICAL_ROW: usize = 192;
 pub struct RowBuilder<'p> {
     catalog: &'p Catalog,
     summarizer: Summarizer<'p>,
+    topic_ids: TopicIdReader<'p>,
     endpoints: HashMap<ConnectionId, Endpoints>,
     /// Number of named hosts when the endpoints were cached.
     named_hosts: usize,
@@ -229,6 +233,7 @@ impl<'p> RowBuilder<'p> {
         Self {
             catalog,
             summarizer,
+            topic_ids: TopicIdReader::default(),
             endpoints: HashMap::new(),
             named_hosts: 0,
             shows_secrets: false,
@@ -329,6 +334,9 @@ impl<'p> RowBuilder<'p> {
         }
         row.set(Cell::Notes, |text| text.push_str(summary.notes));
         row.is_faulty = summary.is_faulty;
+        if message.has_inferred_topic(&mut self.topic_ids) {
+            row.add_note(INFERRED_TOPIC);
+        }
         if self.finds_topic_ids {
             row.find_topic_ids(message.topics);
         }

@@ -28,7 +28,7 @@ use crate::capture::{CaptureError, CaptureReader, Captures, OpenError, Reread, u
 use crate::conversation::Options;
 use crate::stream::KeyLog;
 
-/// Ids with their names. If several ids share a name, messages that use the name refer to the first.
+/// Ids with their names. If several ids share a name, the name means the one that the capture uses first.
 pub type Pairs = Vec<(TopicId, Arc<str>)>;
 
 /// Why a path has no names.

@@ -11,6 +11,7 @@ use kafkascope_models::model::{Citation, Peers, Subject};
 use kafkascope_models::observation::{Instance, Misfit, Place, Symbol, Symbols};
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::Side;
+use kafkascope_query::filter::{literal, pattern_of};
 use kafkascope_traffic::stream::Mark;
 
 use crate::case::Case;
@@ -295,9 +296,10 @@ impl<'c> Folded<'c> {
         Some(Remark { sentence: format!("{which} is {qualifier} with this problem."), qualifier })
     }
 
-    /// If the name of the topic's id was inferred: the condition for both, followed by one for each.
-    fn inferred_topic(&self) -> Option<[String; 3]> {
-        self.names.inferred_conditions(self.worst.subject.topic.or(self.worst.also.topic)?)
+    /// The topic of the finding and its id, if its name was inferred.
+    fn inferred_topic(&self) -> Option<(Symbol, String)> {
+        let topic = self.worst.subject.topic.or(self.worst.also.topic)?;
+        Some((topic, self.names.inferred_id(topic)?))
     }
 
     /// The narrowest filter that covers all of the cases.
@@ -338,11 +340,13 @@ impl<'c> Folded<'c> {
         let inferred_topic = self.inferred_topic();
         let mut filters = Vec::new();
         for text in signs.iter().flat_map(|sign| [filter(case.subject, sign, self.names), self.family_filter(sign)]) {
-            match &inferred_topic {
-                // The capture of a baseline may have shown only the name, or only the id.
-                Some(forms @ [both, ..]) => filters.extend(forms.iter().map(|form| text.replace(both, form))),
-                None => filters.push(text),
+            if let Some((topic, id)) = &inferred_topic {
+                // The capture of a baseline may have shown only the id, and stored baselines have both.
+                let [name, id] = [self.names.bytes(*topic), id.as_bytes()].map(|it| literal(&pattern_of(it)));
+                let forms = [format!("topic={id}"), format!("topic in {{{name}, {id}}}")];
+                filters.extend(forms.iter().map(|form| text.replacen(&format!("topic={name}"), form, 1)));
             }
+            filters.push(text);
         }
         Identity { filters, have_list: !case.listed.items.is_empty(), severity: case.severity }
     }

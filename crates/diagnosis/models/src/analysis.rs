@@ -156,7 +156,10 @@ impl<'p> Report<'p> for Analysis<'p> {
     }
 
     fn finish(&mut self) -> io::Result<()> {
-        self.follower.infer_topics();
+        // A further name would lack the messages that the filter has left out without it.
+        if !self.models().names.has_given_inferences {
+            self.follower.infer_topics();
+        }
         self.follower.unite_topics();
         Ok(())
     }

@@ -9,6 +9,7 @@
 pub mod analysis;
 pub mod batch_outcomes;
 pub mod figure;
+pub mod inference;
 pub mod model;
 pub mod observation;
 pub mod scene;

@@ -100,7 +100,12 @@ impl Models {
                 self.nodes.replication(message, &self.coverage);
             }
             self.clients.message(message, &self.connections);
-            let known = Known { nodes: &self.nodes, connections: &self.connections, coverage: &self.coverage };
+            let known = Known {
+                names: &self.names,
+                nodes: &self.nodes,
+                connections: &self.connections,
+                coverage: &self.coverage,
+            };
             self.conformance.message(message, &known, &self.partitions);
             if message.key == Some(ApiKey::PRODUCE) && message.has(Field::Error) {
                 self.partitions.writes.expect_retries(message);
@@ -140,7 +145,12 @@ impl Models {
             self.client_exchange(exchange);
             self.producers.exchange(exchange, &self.coverage, &mut self.timeline);
             self.partitions.values.exchange(exchange, &self.names);
-            let known = Known { nodes: &self.nodes, connections: &self.connections, coverage: &self.coverage };
+            let known = Known {
+                names: &self.names,
+                nodes: &self.nodes,
+                connections: &self.connections,
+                coverage: &self.coverage,
+            };
             self.conformance.exchange(exchange, &known, &mut self.partitions, &self.names);
         }
         if needs.partitions

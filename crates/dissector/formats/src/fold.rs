@@ -2,13 +2,14 @@
 
 use std::io::{self, Write};
 
-use crate::grouping::fold::{Folded, InferredTopics, LineKind, Options, Reason, Section, Selector};
+use crate::grouping::fold::{Folded, LineKind, Options, Reason, Section, Selector};
 use crate::grouping::{FieldColumns, fold};
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, brief};
 use kafkascope_base::width::width;
 use kafkascope_document::UNFILTERED;
 use kafkascope_pipeline::{Input, Summary};
+use kafkascope_protocol::dissect::Inference;
 use kafkascope_query::zone::Zone;
 use serde_json::json;
 
@@ -32,33 +33,31 @@ pub const TITLES: [&str; 6] = ["Count", "Period", "Mean gap", "Latency p50", "Fi
 const MIN_SUMMARY: usize = 50;
 const INDENT: usize = 8;
 
-/// Folds all of the input, and then writes the lines. In between, `infer_topics` is asked for further names.
+/// Folds all of the input, and then writes the lines.
 pub fn write<'p>(
     input: Input<'_, 'p>,
     format: FoldFormat,
     fields: Option<&FieldColumns>,
-    infer_topics: &dyn Fn() -> InferredTopics,
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
     let selector = if format == FoldFormat::Ndjson { Selector::Filter } else { Selector::None };
     let (mut folded, summary) =
         fold::fold(input, Options { decoding: options.decoding, zone: &options.zone, fields, selector })?;
-    let mut inferred = infer_topics();
-    if fields.is_some() {
-        // A field may have been chosen for the id.
-        inferred.names.clear();
+    // A field may have been chosen for the id.
+    if fields.is_none() {
+        folded.name_topics(&summary.topics);
     }
-    folded.name_topics(&inferred);
+    folded.note_inferences(&summary.topics);
     match format {
         FoldFormat::Text => write_text(&folded, options, out)?,
-        FoldFormat::Ndjson => write_json(&folded, out)?,
+        FoldFormat::Ndjson => write_json(&folded, &summary.topics.inferred(), out)?,
     }
     out.flush()?;
     Ok(summary)
 }
 
-fn write_json(folded: &Folded, out: &mut dyn Write) -> io::Result<()> {
+fn write_json(folded: &Folded, inferred: &[Inference], out: &mut dyn Write) -> io::Result<()> {
     for section in &folded.sections {
         let mut reasons: Vec<&str> = section.reasons.iter().map(Reason::name).collect();
         reasons.dedup();
@@ -86,6 +85,11 @@ fn write_json(folded: &Folded, out: &mut dyn Write) -> io::Result<()> {
                 && let Some(members) = object.as_object_mut()
             {
                 members.insert(UNFILTERED.to_owned(), json!(["summary"]));
+            }
+            if inferred.iter().any(|inference| line.has_topic(&inference.name))
+                && let Some(members) = object.as_object_mut()
+            {
+                members.insert("topic_inferred".to_owned(), true.into());
             }
             out.write_all(format!("{object}\n").as_bytes())?;
         }

@@ -8,6 +8,7 @@ use kafkascope_pipeline::Renderer;
 use kafkascope_protocol::dissect::{ClientId, DecodeOptions, Fault, FaultSummary, MessageLayout, Withheld, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::repair::Repairer;
+use kafkascope_protocol::select::TopicIdReader;
 use kafkascope_query::filter::record::produced_offset;
 use kafkascope_query::history::History;
 use kafkascope_query::names::{interface_name, message_interfaces};
@@ -42,7 +43,7 @@ impl<'p> Renderer<'p> for NdjsonWriter<'p> {
         flush: &mut dyn FnMut(&mut Vec<u8>),
     ) -> FaultSummary {
         part.push(b'{');
-        write_envelope(part, self.decoding, message);
+        write_envelope(part, self.decoding, message, &mut self.topic_ids);
         self.rest(part, message, None, flush)
     }
 }
@@ -53,12 +54,18 @@ pub struct NdjsonWriter<'p> {
     decoding: DecodeOptions<'p>,
     scratch: JsonScratch,
     repairer: Option<Repairer>,
+    topic_ids: TopicIdReader<'p>,
 }
 
 impl<'p> NdjsonWriter<'p> {
     /// Creates a writer.
     pub fn new(decoding: DecodeOptions<'p>) -> Self {
-        Self { decoding, scratch: JsonScratch::default(), repairer: Some(Repairer::default()) }
+        Self {
+            decoding,
+            scratch: JsonScratch::default(),
+            repairer: Some(Repairer::default()),
+            topic_ids: TopicIdReader::default(),
+        }
     }
 
     /// Doesn't search for the place from which a malformed message is misread.
@@ -79,7 +86,7 @@ impl<'p> NdjsonWriter<'p> {
         history: Option<&History>,
     ) -> FaultSummary {
         out.push(b'{');
-        write_envelope(out, self.decoding, message);
+        write_envelope(out, self.decoding, message, &mut self.topic_ids);
         self.rest(out, message, history, &mut |_| ())
     }
 
@@ -171,7 +178,12 @@ pub fn start_pasted<'p>(
 }
 
 /// Appends the metadata of a message: the members from `index` to `_tls`, each with a comma.
-pub fn write_envelope(out: &mut Vec<u8>, decoding: DecodeOptions<'_>, message: &Message<'_, '_>) {
+pub fn write_envelope<'p>(
+    out: &mut Vec<u8>,
+    decoding: DecodeOptions<'_>,
+    message: &Message<'_, 'p>,
+    topic_ids: &mut TopicIdReader<'p>,
+) {
     let catalog = decoding.catalog;
     number(out, b"\"index\":", message.index);
     out.extend_from_slice(b"\"time\":\"");
@@ -243,6 +255,9 @@ pub fn write_envelope(out: &mut Vec<u8>, decoding: DecodeOptions<'_>, message: &
         out.push(b',');
     }
     write_assumptions(out, message.assumed_version, message.inferred);
+    if message.has_inferred_topic(topic_ids) {
+        out.extend_from_slice(b"\"topicInferred\":true,");
+    }
     write_gap(out, message.missing);
     if let Some(tls) = message.tls {
         write_tls(out, tls, message.chunks);

@@ -18,6 +18,7 @@ use kafkascope_protocol::values::Tally;
 use kafkascope_query::history::History;
 use kafkascope_query::records::text::{headers, marker, notes, partition, readable, shown, troubles};
 use kafkascope_query::records::{self, Batch, Decoding, Found, Record};
+use kafkascope_query::row::INFERRED_TOPIC;
 use kafkascope_query::row::MAX_CLIENT_ID;
 use kafkascope_traffic::conversation::Message;
 
@@ -331,7 +332,8 @@ impl RecordLines<'_, '_> {
             text + " later"
         });
         let forwarded = message.is_forwarded().then(|| "forwarded".to_owned());
-        [forwarded, later]
+        let inferred = batch.has_inferred_topic.then(|| INFERRED_TOPIC.to_owned());
+        [forwarded, inferred, later]
             .into_iter()
             .chain(troubles(self.options.decoding.catalog, history, batch))
             .flatten()

@@ -154,7 +154,8 @@ impl TableReport<'_, '_> {
             for (column, value) in row.added.iter_mut().enumerate().filter(|(_, value)| value.is_null()) {
                 *value = inherited.get(column).cloned().unwrap_or(AddedValue::NULL);
             }
-            part.add_stored(&self.layout, (0..self.layout.columns.len()).map(|column| row.get(column)));
+            let cells = (0..self.layout.columns.len()).map(|column| row.get(column));
+            part.add_stored(&self.layout, cells, row.has_inferred_topic);
         }
     }
 }
@@ -296,22 +297,29 @@ impl Rows {
             let varying = layout.columns.iter().enumerate().filter(|(_, column)| column.varies(row.is_plain));
             self.varying.extend(varying.map(|(number, _)| number));
         }
-        self.add(layout, row.cells());
+        self.add(layout, row.cells(), row.has_inferred_topic);
     }
 
-    pub(crate) fn add_stored<'c>(&mut self, layout: &'c TableLayout, cells: impl Iterator<Item = StoredCell<'c>>) {
+    pub(crate) fn add_stored<'c>(
+        &mut self,
+        layout: &'c TableLayout,
+        cells: impl Iterator<Item = StoredCell<'c>>,
+        has_inferred_topic: bool,
+    ) {
         #[cfg(feature = "parquet")]
         if layout.format == TableFormat::Parquet {
             return self.columns.add_stored(cells);
         }
-        self.add(layout, cells.map(StoredCell::into_plain));
+        self.add(layout, cells.map(StoredCell::into_plain), has_inferred_topic);
     }
 
-    fn add<'c>(&mut self, layout: &'c TableLayout, cells: impl Iterator<Item = CellRef<'c>>) {
+    fn add<'c>(&mut self, layout: &'c TableLayout, cells: impl Iterator<Item = CellRef<'c>>, has_inferred_topic: bool) {
         match layout.format {
             TableFormat::Csv => rows::csv(&mut self.text, cells, &mut self.changed),
             TableFormat::Ndjson => {
                 rows::json(&mut self.text, layout.headings().map(|(name, _)| name).zip(cells));
+                self.text.pop();
+                lines::end_object(&mut self.text, has_inferred_topic);
                 self.text.push(b'\n');
             }
             #[cfg(feature = "parquet")]

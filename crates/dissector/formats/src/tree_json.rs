@@ -10,6 +10,7 @@ use kafkascope_protocol::dissect::{
 };
 use kafkascope_protocol::json_text::try_string;
 use kafkascope_protocol::repair::Repairer;
+use kafkascope_protocol::select::TopicIdReader;
 use kafkascope_render::json::{base64, close_bracket, float, integer, lossy_string, member, string, withheld};
 use kafkascope_render::leaf::wire_number;
 use kafkascope_render::token_text::{TokenText, is_token_text, token_text};
@@ -53,15 +54,16 @@ pub struct TreeJsonWriter<'p> {
     decoding: DecodeOptions<'p>,
     /// Threads for the nodes of a large message.
     jobs: NonZeroUsize,
-    reused: Mutex<Reused>,
+    reused: Mutex<Reused<'p>>,
 }
 
 /// What one message leaves for the next.
 #[derive(Debug, Default)]
-struct Reused {
+struct Reused<'p> {
     memory: TreeMemory,
     nodes: NodeWriter,
     repairer: Repairer,
+    topic_ids: TopicIdReader<'p>,
 }
 
 impl<'p> TreeJsonWriter<'p> {
@@ -83,9 +85,10 @@ impl<'p> TreeJsonWriter<'p> {
         message: &Message<'_, 'p>,
         mut after_node: impl FnMut(&mut Vec<u8>),
     ) -> FaultSummary {
-        let Reused { memory, nodes, repairer } = &mut *self.reused.lock().unwrap_or_else(PoisonError::into_inner);
+        let Reused { memory, nodes, repairer, topic_ids } =
+            &mut *self.reused.lock().unwrap_or_else(PoisonError::into_inner);
         out.push(b'{');
-        write_envelope(out, self.decoding, message);
+        write_envelope(out, self.decoding, message, topic_ids);
         out.extend_from_slice(b"\"tree\":");
         let ((), faults) = with_tree(memory, message, self.decoding, |formatter| {
             let tree = formatter.tree;

@@ -9,7 +9,7 @@ use foldhash::HashMap;
 use kafkascope_base::cpu_priority::CpuPriority;
 use kafkascope_base::time::Time;
 use kafkascope_pipeline::Summary;
-use kafkascope_protocol::dissect::{DecodeOptions, TopicId, TopicNames};
+use kafkascope_protocol::dissect::{DecodeOptions, Inference, Inferences, TopicId, TopicNames};
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_query::exchange::Outcome;
 use kafkascope_traffic::capture::{
@@ -75,6 +75,8 @@ pub(super) struct State<'p> {
     /// In packet order.
     pub(super) comments: Vec<PacketComments>,
     pub(super) topics: TopicNames,
+    /// See [`MessageIndex::inferred_from`].
+    inferred_from: u64,
     /// The topics whose names were known before the first packet.
     pub(super) given_topics: Vec<TopicId>,
     pub(super) options: conversation::Options,
@@ -197,6 +199,7 @@ impl<'p> MessageIndex<'p> {
             client_ids: HashMap::default(),
             comments: Vec::new(),
             topics: TopicNames::default(),
+            inferred_from: 0,
             given_topics: Vec::new(),
             echoes: BTreeMap::new(),
             options: conversation::Options::default(),
@@ -250,6 +253,20 @@ impl<'p> MessageIndex<'p> {
     pub fn given_topics(&self) -> Vec<TopicId> {
         let state = self.state();
         [state.given_topics.as_slice(), &state.topics.late_ids()].concat()
+    }
+
+    /// The number of messages from which the names of topics were last inferred.
+    pub fn inferred_from(&self) -> u64 {
+        self.state().inferred_from
+    }
+
+    /// Applies the names of topics that were inferred from the first `messages` to all messages.
+    pub fn use_inferences(&self, inferences: Vec<Inference>, messages: u64) {
+        let mut state = self.state_mut();
+        state.inferred_from = messages;
+        if inferences != state.topics.inferred() {
+            state.topics = state.topics.clone().with_inferences(Some(Inferences::new(inferences)));
+        }
     }
 
     /// Applies the late names of topics to all messages, even if the indexer is waiting or has ended.

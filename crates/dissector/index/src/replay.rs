@@ -66,6 +66,7 @@ impl<'p> Replay<'p> {
             selection: Selection::new(numbers.into_iter().map(Numbers::one).collect(), None),
             filter: None,
             batch_outcomes: self.batch_outcomes,
+            late_names: None,
             jobs: self.jobs,
             // The first pass has reported it.
             early_damage: Vec::new(),

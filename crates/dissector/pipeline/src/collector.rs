@@ -15,7 +15,7 @@ use kafkascope_traffic::pcapng::RECORDS_NOT_LOGGED_COMMENT;
 use super::batch::Batch;
 use super::filtering::Tracker;
 use super::rendering::{Demands, Destination};
-use super::{Selection, Summary, Unit};
+use super::{LateNameCounter, Selection, Summary, Unit};
 
 /// The bytes of packets in a [`Stretch`]. With a time instead, the widths of columns would depend on the machine.
 const STRETCH_SIZE: usize = 16 << 20;
@@ -33,6 +33,7 @@ pub(super) struct Collector<'q, 'p> {
     pub(super) selection: Selection,
     filter: Option<Tracker<'p>>,
     batch_outcomes: Option<Box<dyn BatchOutcomes<'p> + 'p>>,
+    pub(super) late_names: Option<LateNameCounter<'p>>,
     repairs: Option<RepairBudget<'p>>,
     batch: Batch<'p>,
     stretch: Stretch,
@@ -77,11 +78,19 @@ impl<'q, 'p> Collector<'q, 'p> {
             filter: filter.map(|filter| Tracker::new(filter, !selection.is_counted())),
             selection,
             batch_outcomes,
+            late_names: None,
             batch: Batch::default(),
             stretch: Stretch::default(),
             buffer: None,
             summary: Summary::default(),
         })
+    }
+
+    pub(super) fn count_late_names(&mut self, counter: Option<LateNameCounter<'p>>) {
+        self.late_names = counter;
+        if let Some(counter) = &mut self.late_names {
+            counter.select(self.demands.unit);
+        }
     }
 
     pub(super) fn explain_no_match(&self) -> Option<String> {
@@ -103,6 +112,9 @@ impl<'q, 'p> Collector<'q, 'p> {
     pub(super) fn event(&mut self, event: Event) {
         if !self.wants_more() {
             return;
+        }
+        if let Some(counter) = &mut self.late_names {
+            counter.event(&event);
         }
         match &mut self.batch_outcomes {
             Some(batch_outcomes) => {
@@ -164,6 +176,9 @@ impl<'q, 'p> Collector<'q, 'p> {
         let Demands { unit, bits, .. } = self.demands;
         let has_use = unit != Unit::Records || message.layout.body.is_some_and(Plan::has_records);
         let Some(tracker) = &mut self.filter else {
+            if let Some(counter) = &mut self.late_names {
+                counter.message(message, None, is_selected);
+            }
             if is_selected {
                 self.selection.count();
             }
@@ -171,6 +186,9 @@ impl<'q, 'p> Collector<'q, 'p> {
         };
         // Responses may need what the filter finds out about requests that aren't selected.
         let known = tracker.message(message);
+        if let Some(counter) = &mut self.late_names {
+            counter.message(message, Some(known.conditions), is_selected);
+        }
         let (matcher, conditions) = (&mut tracker.matcher, known.conditions);
         let is_needed = match unit {
             Unit::Partitions { .. } => matcher.filter().is_in_range(conditions),

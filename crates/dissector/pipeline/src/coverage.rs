@@ -30,7 +30,8 @@ impl Summary {
     /// Describes the losses that occurred: `2 gaps`. A capture is only called complete if there are none.
     pub fn missing(&self) -> Vec<String> {
         let losses = self.totals().losses().filter_map(Loss::note);
-        losses.chain(self.stopped_early.then(|| "stopped at --count".to_owned())).chain(self.exceeded()).collect()
+        let stop = self.stopped_early.then(|| "stopped at --count".to_owned());
+        losses.chain(stop).chain(self.missed.note()).chain(self.exceeded()).collect()
     }
 
     /// Whether any part has reached this limit.

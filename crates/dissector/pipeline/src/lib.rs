@@ -17,6 +17,7 @@ mod coverage;
 mod feed;
 mod filtering;
 mod inflating;
+mod late_names;
 mod ordered;
 pub mod pool;
 mod reader;
@@ -41,6 +42,7 @@ use kafkascope_traffic::capture::{Captures, Damage, Notice, PacketCounters, Payl
 pub use kafkascope_traffic::conversation::UNKNOWN_PROTOCOL;
 use kafkascope_traffic::conversation::{self, Event, Message, ProxyCounters};
 use kafkascope_traffic::stream::{self, KeyLog, Spans, TlsCounters, Transport};
+pub use late_names::{LateNameCounter, Missed, TopicInferrer};
 pub use ordered::fill_in_order;
 pub use relay::run_relayed;
 pub use selection::{Numbers, Selection};
@@ -306,6 +308,8 @@ pub struct CaptureInput<'p> {
     pub jobs: NonZeroUsize,
     /// Finds the offsets and fates of batches. Reports of records need it.
     pub batch_outcomes: Option<NewBatchOutcomes>,
+    /// For a stream whose filter asks for topics.
+    pub late_names: Option<LateNameCounter<'p>>,
     /// Damage that the caller found when it looked for the first packet.
     pub early_damage: Vec<Damage>,
     /// Called for each damaged region of a capture.
@@ -325,6 +329,7 @@ impl<'p> CaptureInput<'p> {
             filter: None,
             jobs: NonZeroUsize::MIN,
             batch_outcomes: None,
+            late_names: None,
             early_damage: Vec::new(),
             on_damage: Box::new(|_| ()),
         }
@@ -369,6 +374,10 @@ pub struct Summary {
     pub no_match: Option<String>,
     /// What the filter couldn't search. Whoever has made it count them fills this in.
     pub omissions: Omissions,
+    /// The names of topics after the last message of captures.
+    pub topics: TopicNames,
+    /// What the filter has judged without a name that it asks for.
+    pub missed: Missed,
     /// Names the words of the filter that were searched for, although a column would have selected other rows.
     pub column_words: Vec<String>,
     /// Names the chosen fields that had no values, or lacked some of them.

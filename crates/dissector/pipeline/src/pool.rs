@@ -20,11 +20,12 @@
 //!   what the feeder waits for.
 //! - Its responses have their requests in itself or in batches that are done, and it makes its own searches first.
 //! - A thread that reads ahead waits for nothing in this table: it decodes on its own, and
-//!   [inflates without asking](kafkascope_protocol::dissect::with_inflate_room).
+//!   [inflates without asking](kafkascope_protocol::dissect::with_inflate_room). One that infers names has a pool of its own,
+//!   which only waits for the look-ahead.
 //!
 //! When it is done, the same holds for the next one. As soon as the feeder or a worker ends, the pool is closed, and drops
-//! the batches that no worker has taken. The others are finished first, so the end can take as long as one look-ahead, which
-//! has a [limit](kafkascope_traffic::topic_sources::MAX_AHEAD).
+//! the batches that no worker has taken. The others are finished first, so the end can take as long as one look-ahead and
+//! one [inference](kafkascope_protocol::dissect::Inferences).
 
 use std::collections::VecDeque;
 use std::num::NonZeroUsize;

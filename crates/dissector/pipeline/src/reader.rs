@@ -91,9 +91,21 @@ impl<'q, 'p> Reader<'q, 'p> {
         filter: Option<Matcher<'p>>,
         destination: &'q mut dyn Destination<'p>,
     ) -> io::Result<Self> {
-        let CaptureInput { captures, catalog, options, keys, topics, selection, batch_outcomes, on_damage, .. } = input;
+        let CaptureInput {
+            captures,
+            catalog,
+            options,
+            keys,
+            topics,
+            selection,
+            batch_outcomes,
+            late_names,
+            on_damage,
+            ..
+        } = input;
         let Demands { needs_transports, period, .. } = destination.demands();
         let mut collector = Collector::new(destination, catalog, selection, filter, batch_outcomes)?;
+        collector.count_late_names(late_names);
         collector.summary.input_errors = input_errors;
         collector.next_tick = period.and(start);
         let mut session = MessageReader::new(catalog, options, collector);
@@ -146,6 +158,10 @@ impl<'q, 'p> Reader<'q, 'p> {
         let (packets, streams, tls) = (session.packets(), *session.streams(), session.tls());
         let (messages, proxies) = (session.counters(), session.proxies());
         let (drops, forwarded) = (captures.drops(), session.forwarded());
+        // A broker may have answered after the last message.
+        let mut topics = session.topics().clone();
+        topics.take_late_names();
+        let missed = session.sink().late_names.take().map(|counter| counter.finish(&topics)).unwrap_or_default();
         let collector = session.sink();
         let (stopped_early, unavailable) = (!collector.wants_more(), collector.selection.missing());
         let no_match = collector.explain_no_match();
@@ -163,6 +179,8 @@ impl<'q, 'p> Reader<'q, 'p> {
             stopped_early,
             unavailable,
             no_match,
+            topics,
+            missed,
             other_protocols: session.other_protocols().to_vec(),
             payloads: session.payloads(),
             interrupted_pipes: captures.interrupted_pipes(),

@@ -12,7 +12,7 @@ use kafkascope_formats::grouping::fold::{Folded, LineKind, Options, Selector, St
 use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_index::{Forgotten, MessageIndex};
 use kafkascope_pipeline::{Input, Limit};
-use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::dissect::{DecodeOptions, Inferences};
 use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_query::zone::Zone;
 use kafkascope_report::inferred_topics;
@@ -81,7 +81,7 @@ impl FoldedView {
 fn fold_index<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>, job: Job, context: &JobContext<'_, Reply>) {
     let start = context.now();
     let numbers = index.forgotten().messages + 1..=job.last;
-    let mut input = pipeline_input(index, numbers.clone(), |_, _| !context.is_cancelled());
+    let mut input = pipeline_input(index, numbers, |_, _| !context.is_cancelled());
     let (events, lacks_events) = index.events(0, job.last);
     if let Input::Messages(input) = &mut input {
         input.events = events;
@@ -96,10 +96,10 @@ fn fold_index<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>, job: Jo
     let options = Options { decoding, zone: &job.zone, fields: None, selector: Selector::Filter };
     // Only writing could fail.
     let Ok((mut folded, mut summary)) = fold::fold_stored(input, stored, options) else { return };
-    if index.topics().unnamed() > 0 {
-        let input = pipeline_input(index, numbers, |_, _| !context.is_cancelled());
-        folded.name_topics(&inferred_topics::infer(input, decoding));
-    }
+    let inferences = Inferences::new(inferred_topics::in_index(index, &context.cancelled));
+    let names = index.topics().with_inferences(Some(inferences));
+    folded.name_topics(&names);
+    folded.note_inferences(&names);
     if lacks_events || lacks_transports {
         summary.add_limit(Limit::Connections);
     }

@@ -1,8 +1,14 @@
 //! The identity of topics, which messages give by name, by id (KIP-516) or both.
+//!
+//! [`TopicNames`] alone answers which topic a name or an id means, and whether that topic still exists. Readers of messages,
+//! the user and the models only give it evidence.
 
 mod brokers;
 mod clusters;
 mod history;
+mod inferred;
+mod lifetime;
+mod namesakes;
 mod sources;
 mod table;
 #[cfg(test)]
@@ -19,6 +25,8 @@ use kafkascope_base::time::Time;
 pub use self::brokers::BrokerIdentity;
 pub use self::clusters::ClusterKey;
 pub use self::history::NameHistory;
+pub use self::inferred::{Inference, Inferences};
+pub use self::lifetime::Lifetime;
 pub use self::sources::LateNames;
 use self::table::Table;
 use super::inflate::room;
@@ -26,7 +34,8 @@ use super::inflate::room;
 /// Topic names by topic id, as learned from messages.
 ///
 /// Clones share one table, but each sees only the names that were known when it was made: a message decoded later, on
-/// another thread, shows the same names as one decoded in capture order. For other ids, it [looks ahead](LookAhead).
+/// another thread, shows the same names as one decoded in capture order. For other ids, it [looks ahead](LookAhead), and
+/// then tries its [`Inferences`].
 #[derive(Debug, Clone, Default)]
 pub struct TopicNames {
     shared: Arc<Shared>,
@@ -34,10 +43,13 @@ pub struct TopicNames {
     version: u64,
     /// Some name has had several topics.
     has_generations: bool,
+    /// Some given id hasn't been [seen](TopicNames::see) in a message.
+    has_unseen_ids: bool,
     /// The cluster in which names are learned and looked up.
     cluster: ClusterKey,
     /// How many of the [`LateNames`] it has learned.
     late_names_taken: usize,
+    inferences: Option<Inferences>,
 }
 
 #[derive(Debug, Default)]
@@ -76,6 +88,8 @@ pub struct Topic {
     pub name: Arc<str>,
     /// Tells topics with the same name apart: those of a cluster that were deleted and created again.
     pub generation: u32,
+    /// The name is a guess, which every output has to mark. See [`Inferences`].
+    pub is_inferred: bool,
 }
 
 /// The source of a mapping from topic id to name.
@@ -83,12 +97,31 @@ pub struct Topic {
 pub enum Evidence {
     /// Supplied by the user. The capture takes precedence.
     Given,
+    /// Like `Given`, but from the comments of the capture, or from its later messages. The user can't overrule it.
+    Saved,
     /// Read from a record or a request. The topic may have been deleted since.
     Stored,
-    /// The same batch was seen under both at this time. It could be an exact copy, so metadata takes precedence.
-    Inferred(Time),
-    /// A broker says that the topic has this id at this time.
-    Current(Time),
+    /// The topic's records have proved it at this time, as by a batch that was seen under both. That could be an exact copy,
+    /// so metadata takes precedence.
+    Records(Time),
+    /// The broker at this address has listed the topic at this time. It may lag behind the controller.
+    Broker(Time, SocketAddr),
+    /// A controller has said so at this time, as in the answer to `CreateTopics`.
+    Controller(Time),
+}
+
+impl Evidence {
+    /// Whether a node of the cluster says that the topic has the id now.
+    fn is_current(self) -> bool {
+        matches!(self, Self::Broker(..) | Self::Controller(_))
+    }
+
+    fn time(self) -> Option<Time> {
+        match self {
+            Self::Given | Self::Saved | Self::Stored => None,
+            Self::Records(time) | Self::Broker(time, _) | Self::Controller(time) => Some(time),
+        }
+    }
 }
 
 /// Reads a capture before the messages that are being decoded, to find names that it reveals late.
@@ -135,6 +168,8 @@ struct Report {
     named_late: HashSet<TopicId>,
     contradictions: Vec<Contradiction>,
     contradicted: HashSet<TopicId>,
+    /// Contradicted ids that the capture has used later.
+    vindicated: HashSet<TopicId>,
     is_full: bool,
     /// See [`TopicNames::broker_to_ask`].
     first_broker: Option<SocketAddr>,
@@ -149,8 +184,11 @@ pub type TopicList = Arc<[Arc<str>]>;
 struct List {
     /// Empty if the session has names.
     ids: Box<[TopicId]>,
-    /// The names, and the version for which they were looked up.
-    names: Option<(u64, TopicList)>,
+    /// The names as they were looked up last.
+    names: Option<TopicList>,
+    /// The version and the inferences of that lookup.
+    version: u64,
+    inferences: Option<Inferences>,
 }
 
 /// The id of a topic (KIP-516).
@@ -173,19 +211,19 @@ impl TopicNames {
 
     /// The topic of an id.
     pub fn topic(&self, id: TopicId) -> Option<Topic> {
-        self.known(id).or_else(|| self.find_ahead(id))
+        self.known(id).or_else(|| self.find_unknown(id))
     }
 
-    /// Like [`TopicNames::topic`], without looking ahead.
+    /// Like [`TopicNames::topic`], without looking ahead or inferring.
     pub fn known(&self, id: TopicId) -> Option<Topic> {
         if id == CLUSTER_METADATA {
-            return Some(Topic { name: "__cluster_metadata".into(), generation: 0 });
+            return Some(Topic { name: "__cluster_metadata".into(), generation: 0, is_inferred: false });
         }
         if self.version == 0 { None } else { self.table().topic(id, self.version).cloned() }
     }
 
     #[cold]
-    fn find_ahead(&self, id: TopicId) -> Option<Topic> {
+    fn find_unknown(&self, id: TopicId) -> Option<Topic> {
         if id == NO_TOPIC {
             return None;
         }
@@ -200,7 +238,7 @@ impl TopicNames {
                 report.unnamed.insert(id);
             }
         }
-        found
+        found.or_else(|| self.inferences.as_ref()?.topic(id))
     }
 
     fn read_ahead(&self, is_found: &dyn Fn(&Self) -> bool) -> Option<Self> {
@@ -246,11 +284,32 @@ impl TopicNames {
 
     /// Whether a message means the topic with this id by a name. The cluster is only asked for if it matters.
     pub fn is_id_of(&self, id: TopicId, name: &[u8], time: Time, cluster: impl FnOnce() -> ClusterKey) -> bool {
-        self.topic(id).filter(|topic| topic.name.as_bytes() == name).is_some_and(|topic| {
-            let ahead = || self.read_ahead(&|names| names.cluster_of_topic(id).is_some())?.cluster_of_topic(id);
-            let (cluster, home) = (cluster(), self.cluster_of_topic(id).or_else(ahead));
-            home.is_none_or(|home| home == cluster) && topic.generation == self.generation_in(cluster, name, time)
-        })
+        if self.topic(id).is_none_or(|topic| topic.name.as_bytes() != name) {
+            return false;
+        }
+        let cluster = cluster();
+        self.is_id_of_generation(id, cluster, name, self.generation_in(cluster, name, time))
+    }
+
+    /// Whether an id is that of one of the topics with a name.
+    pub fn is_id_of_generation(&self, id: TopicId, cluster: ClusterKey, name: &[u8], generation: u32) -> bool {
+        let Some(topic) = self.topic(id).filter(|topic| topic.name.as_bytes() == name) else { return false };
+        if id == CLUSTER_METADATA {
+            return true;
+        }
+        if topic.is_inferred {
+            return self.inferred_id(cluster, name, generation) == Some(id);
+        }
+        // Until a broker names it, a later message may show that the id is in use, or in another cluster.
+        let is_settled = |names: &Self| names.cluster_of_topic(id).is_some();
+        let ahead = if is_settled(self) { None } else { self.read_ahead(&is_settled) };
+        let latest = ahead.as_ref().filter(|ahead| ahead.version >= self.version).unwrap_or(self);
+        latest.place_of(id) == Some((cluster, generation))
+    }
+
+    /// The cluster and the generation of an id, without looking ahead. `None` for a given id that no message has had.
+    pub fn place_of(&self, id: TopicId) -> Option<(ClusterKey, u32)> {
+        self.table().place_of(id, self.version)
     }
 
     /// The ids whose topics have become known or have changed since an earlier version.
@@ -260,12 +319,12 @@ impl TopicNames {
 
     /// Stores a list of topics and returns its number. All clones can look it up.
     pub fn add_list(&self, list: TopicList) -> Option<u16> {
-        self.push_list(List { ids: Box::default(), names: Some((0, list)) })
+        self.push_list(List { ids: Box::default(), names: Some(list), version: 0, inferences: None })
     }
 
     /// Like [`TopicNames::add_list`], for topics whose names may be found later.
     pub fn add_ids(&self, ids: &[TopicId]) -> Option<u16> {
-        self.push_list(List { ids: ids.into(), names: None })
+        self.push_list(List { ids: ids.into(), names: None, version: 0, inferences: None })
     }
 
     fn push_list(&self, list: List) -> Option<u16> {
@@ -278,7 +337,9 @@ impl TopicNames {
     /// Looks up a list by its number. Topics without a name have the text of their id, and come last.
     pub fn list(&self, number: u16) -> Option<TopicList> {
         let ids = match read(&self.shared.lists).get(usize::from(number))? {
-            List { ids, names: Some((version, names)) } if ids.is_empty() || *version == self.version => {
+            List { ids, names: Some(names), version, inferences }
+                if ids.is_empty() || *version == self.version && *inferences == self.inferences =>
+            {
                 return Some(names.clone());
             }
             List { ids, .. } => ids.clone(),
@@ -287,8 +348,14 @@ impl TopicNames {
         let mut names: Vec<(bool, Arc<str>)> = ids.iter().map(text).collect();
         names.sort_unstable();
         let names: TopicList = names.into_iter().map(|(_, name)| name).collect();
-        write(&self.shared.lists).get_mut(usize::from(number))?.names = Some((self.version, names.clone()));
+        let list = List { ids, names: Some(names.clone()), version: self.version, inferences: self.inferences.clone() };
+        *write(&self.shared.lists).get_mut(usize::from(number))? = list;
         Some(names)
+    }
+
+    /// The ids of a list. There are none if its session has names.
+    pub fn ids_of_list(&self, number: u16) -> Box<[TopicId]> {
+        read(&self.shared.lists).get(usize::from(number)).map(|list| list.ids.clone()).unwrap_or_default()
     }
 
     /// Number of changes; two clones with the same number see the same names.
@@ -311,18 +378,20 @@ impl TopicNames {
         self.change(|table, report| table.learn(id, name, evidence, report));
     }
 
-    /// Notes that a topic was deleted.
-    pub fn deleted(&mut self, name: &[u8]) {
-        let Some(name) = topic_name(name) else { return };
-        let name = (self.cluster, name);
-        self.change(|table, _| table.deleted(name));
+    /// Whether a reader has to [report](TopicNames::see) the ids of each message.
+    #[inline]
+    pub fn has_unseen_ids(&self) -> bool {
+        self.has_unseen_ids
     }
 
-    /// Notes that a topic was created.
-    pub fn created(&mut self, name: &[u8], time: Time) {
-        let Some(name) = topic_name(name) else { return };
-        let name = (self.cluster, name);
-        self.change(|table, _| table.created(name, time));
+    /// Notes that a message has an id. A given id only counts as a topic of the capture from then on, so that the names of
+    /// other clusters or of other times change no result.
+    #[inline]
+    pub fn see(&mut self, id: TopicId, time: Time) {
+        if self.table().is_unseen(id) {
+            let cluster = self.cluster;
+            self.change(|table, report| table.see(id, cluster, Some(time), report));
+        }
     }
 
     fn change(&mut self, change: impl FnOnce(&mut Table, &mut Report)) {
@@ -330,6 +399,7 @@ impl TopicNames {
         change(Arc::make_mut(&mut table), &mut self.shared.report.lock().unwrap_or_else(PoisonError::into_inner));
         self.version = table.version();
         self.has_generations = table.has_generations;
+        self.has_unseen_ids = table.unseen_ids > 0;
     }
 
     /// Notes that records of a topic are written or asked for, so its id isn't one of a deleted topic.
@@ -355,7 +425,7 @@ impl TopicNames {
     /// A table of its own with the same names, for reading a capture from its start. Reports stay shared.
     #[must_use]
     pub fn fork(&self) -> Self {
-        Self { shared: Arc::new(self.shared.fork()), ..*self }
+        Self { shared: Arc::new(self.shared.fork()), ..self.clone() }
     }
 
     /// A [fork](TopicNames::fork) that looks ahead for unknown ids.
@@ -365,7 +435,7 @@ impl TopicNames {
     }
 
     fn fork_with(&self, ahead: Option<SharedLookAhead>, brokers_ahead: Option<SharedLookAhead>) -> Self {
-        Self { shared: Arc::new(Shared { ahead, brokers_ahead, ..self.shared.fork() }), ..*self }
+        Self { shared: Arc::new(Shared { ahead, brokers_ahead, ..self.shared.fork() }), ..self.clone() }
     }
 
     /// Whether an id was looked up as that of a topic, and had no name then.
@@ -377,7 +447,7 @@ impl TopicNames {
     /// Number of ids that were looked up and still have no name, without those that were misread in malformed messages.
     pub fn unnamed(&self) -> usize {
         let report = self.report();
-        report.unnamed.len() - report.misread.intersection(&report.unnamed).count()
+        report.unnamed.iter().filter(|id| !report.misread.contains(*id) && !self.has_inference(**id)).count()
     }
 
     /// Notes that an id is no topic's, because it consists of other fields of a malformed message.
@@ -405,7 +475,9 @@ impl TopicNames {
 
     /// Where captures have overruled given names, once for each id.
     pub fn contradictions(&self) -> Vec<Contradiction> {
-        self.report().contradictions.clone()
+        let report = self.report();
+        let stands = |it: &&Contradiction| it.has_same_id() || !report.vindicated.contains(&it.given.0);
+        report.contradictions.iter().filter(stands).cloned().collect()
     }
 
     fn table(&self) -> RwLockReadGuard<'_, Arc<Table>> {

@@ -25,6 +25,7 @@ pub fn is_spelling(stated: &str, key: &str) -> bool {
 const WITHOUT_EFFECT: &[&str] = &[
     "_logOffset", "_crcValid", "_decodeNotes", "_unreadableFrom", "_precision", "_tls", "clientName", "brokerName",
     "streamOffset", "latencyMs", "outOfOrder", "proxyTimeMs", "expectedCorrelationId", "_instance", "_hex", "cutBy",
+    "topicInferred",
 ];
 
 /// The keys of a kind of object that has no schema.

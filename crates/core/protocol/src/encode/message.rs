@@ -29,7 +29,7 @@ pub(super) const MESSAGE: Keys = Keys {
         // These describe the capture, and have no effect on the message's bytes.
         "index", "time", "connection", "client", "broker", "clientName", "brokerName", "mechanism", "size", "packets",
         "interfaces", "streamOffset", "request", "latencyMs", "outOfOrder", "proxyTimeMs", "forwarded",
-        "expectedCorrelationId", "guessed", "candidates", "repairs", "_tls", "cutBy",
+        "expectedCorrelationId", "guessed", "topicInferred", "candidates", "repairs", "_tls", "cutBy",
         // These describe a test vector, and have no effect either.
         "_instance", "_hex",
     ],

@@ -531,6 +531,11 @@ impl<'p> Matcher<'p> {
         (self.answer(message, question, &mut elements), elements)
     }
 
+    /// Evaluates the wanted conditions, apart from those that would take the records of a message.
+    pub fn evaluate_quickly(&mut self, message: &Message<'_, 'p>, wanted: ConditionSet) -> Conditions {
+        self.evaluate(message, wanted.without(self.stages.contents).without(self.stages.bytes))
+    }
+
     /// Evaluates the wanted conditions.
     pub fn evaluate(&mut self, message: &Message<'_, 'p>, wanted: ConditionSet) -> Conditions {
         self.answer(message, Question::on(wanted), &mut Elements::default())

@@ -332,7 +332,10 @@ impl<'p> Reader<'_, '_, 'p> {
     fn message_field(&mut self, field: &Field, value: Value<'_>) {
         match (field.meaning, value) {
             (Some(Meaning::TopicId), Value::Uuid(id)) => {
-                (self.batch.topic, self.batch.topic_id) = (Some(topic_name(self.message.topics, id)), Some(id));
+                let topic = self.message.topics.topic(id);
+                self.batch.has_inferred_topic = topic.as_ref().is_some_and(|topic| topic.is_inferred);
+                self.batch.topic = Some(topic.map_or_else(|| uuid_text(id).into(), |topic| topic.name));
+                self.batch.topic_id = Some(id);
             }
             (Some(Meaning::Topic), Value::String(Some(name))) => {
                 self.batch.topic = Some(String::from_utf8_lossy(name).into());
@@ -348,10 +351,20 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
         self.selection.contents.iter_mut().for_each(|contents| contents.enter(scope, start));
         if let Scope::Batch(_, _, Nesting::TopLevel) = scope {
             self.in_batch = true;
-            let (topic, topic_id, partition) = (self.batch.topic.take(), self.batch.topic_id, self.batch.partition);
+            let topic = self.batch.topic.take();
+            let Batch { topic_id, has_inferred_topic, partition, .. } = self.batch;
             let history = self.history.and_then(|history| history.batch(start)).copied().unwrap_or_default();
             let base_offset = history.offset;
-            self.batch = Batch { topic, topic_id, partition, start, base_offset, history, ..Batch::default() };
+            self.batch = Batch {
+                topic,
+                topic_id,
+                has_inferred_topic,
+                partition,
+                start,
+                base_offset,
+                history,
+                ..Batch::default()
+            };
             self.selection.start_batch();
         }
         if self.depth > 0 {

@@ -8,7 +8,7 @@ use super::Condition;
 pub struct ConditionSet(u64);
 
 /// Which conditions were evaluated, and which of these are met.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub struct Conditions {
     pub evaluated: ConditionSet,
     pub met: ConditionSet,

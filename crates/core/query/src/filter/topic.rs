@@ -11,7 +11,7 @@ use kafkascope_traffic::conversation::Message;
 
 use super::elements::TopicKey;
 use super::role::Topic;
-use super::{Condition, Operator, Pattern, Value};
+use super::{Condition, ConditionSet, Field, Filter, Operator, Pattern, Value};
 
 /// What is known about topics at the time of a message.
 #[derive(Debug, Clone, Copy)]
@@ -28,10 +28,7 @@ impl<'m> Topics<'m> {
     }
 
     pub(super) fn accepts(self, condition: &Condition, topic: Topic<'_>) -> bool {
-        let mut ids = condition.values.iter().filter_map(|value| match value {
-            Value::TopicId(id) => Some(*id),
-            _ => None,
-        });
+        let mut ids = condition.topic_ids();
         match topic {
             Topic::Name(name) => condition.accepts_text(name) || ids.any(|id| self.is_name_of(name, id)),
             Topic::Id(id) if ids.any(|expected| expected == id) => true,
@@ -58,4 +55,55 @@ impl<'m> Topics<'m> {
             Topic::Id(id) => TopicKey::new(self.names.name(id).as_deref().map(str::as_bytes), Some(id)),
         }
     }
+}
+
+impl Condition {
+    fn topic_ids(&self) -> impl Iterator<Item = TopicId> {
+        self.values.iter().filter_map(|value| if let Value::TopicId(id) = value { Some(*id) } else { None })
+    }
+}
+
+impl Filter {
+    /// The topics that it gives by id.
+    pub fn topic_ids(&self) -> impl Iterator<Item = TopicId> {
+        self.conditions.iter().flat_map(Condition::topic_ids)
+    }
+
+    /// The conditions that a message may only meet once a topic id has its name.
+    pub fn conditions_on_topics(&self) -> ConditionSet {
+        self.select(|condition| match condition.field.own() {
+            Field::Topic => condition.operator != Operator::Exists,
+            Field::Line | Field::Summary => true,
+            // Such a field is also compared with the name.
+            Field::Path(path) => path.keys.last().is_some_and(|key| key.eq_ignore_ascii_case("topicId")),
+            _ => false,
+        })
+    }
+
+    /// Whether it has a [condition on topics](Filter::conditions_on_topics).
+    pub fn asks_for_topics(&self) -> bool {
+        !self.conditions_on_topics().is_empty()
+    }
+
+    /// The conditions on topics that the name of a topic meets, or may meet beside other text.
+    pub fn conditions_met_by(&self, name: &str) -> ConditionSet {
+        let has_name = |value: &Value| match value {
+            Value::Text(Pattern::Exact(text)) => str::from_utf8(text).is_ok_and(|text| has_topic(text, name)),
+            _ => false,
+        };
+        let met = self.select(|condition| match condition.field {
+            Field::Line | Field::Summary => {
+                condition.is_in(name)
+                    || condition.accepts_text(name.as_bytes())
+                    || condition.values.iter().any(has_name)
+            }
+            _ => condition.accepts_text(name.as_bytes()),
+        });
+        met.intersection(self.conditions_on_topics())
+    }
+}
+
+/// Whether a text such as `orders[0]: 1 record` has a topic's name as a whole word.
+fn has_topic(text: &str, name: &str) -> bool {
+    text.split(|letter: char| !letter.is_ascii_alphanumeric() && !"-_.".contains(letter)).any(|word| word == name)
 }

@@ -26,6 +26,11 @@ pub(super) enum Arrival {
     },
     /// Any reader. It can't say whether it has more bytes.
     Reader(Pace),
+    /// They are all in the temporary copy of a pipe. `has_failed` if an error that was reported has ended that.
+    Copied {
+        is_interrupted: bool,
+        has_failed: bool,
+    },
     /// An interface or a proxy.
     Live,
 }
@@ -46,7 +51,7 @@ impl Arrival {
 
     pub(super) fn description(&self, has_ended: bool) -> InputDescription {
         let flow = match self {
-            Self::File => return InputDescription::FILE,
+            Self::File | Self::Copied { .. } => return InputDescription::FILE,
             Self::FollowedFile => return InputDescription::FOLLOWED_FILE,
             Self::Redirected => Flow::Finite,
             Self::Live => Flow::Stream,
@@ -61,7 +66,7 @@ impl Arrival {
     pub(super) fn pace(&self) -> Option<&Pace> {
         match self {
             Self::Pipe { pace, .. } | Self::Reader(pace) => Some(pace),
-            Self::File | Self::FollowedFile | Self::Redirected | Self::Live => None,
+            Self::File | Self::FollowedFile | Self::Redirected | Self::Copied { .. } | Self::Live => None,
         }
     }
 
@@ -76,13 +81,17 @@ impl Arrival {
 
     /// Whether it is a pipe that has ended after a request to stop.
     pub(super) fn is_interrupted(&self) -> bool {
-        matches!(self, Self::Pipe { pipe, .. } if pipe.is_interrupted())
+        match self {
+            Self::Pipe { pipe, .. } => pipe.is_interrupted(),
+            Self::Copied { is_interrupted, .. } => *is_interrupted,
+            _ => false,
+        }
     }
 
     /// Whether the next bytes may take long. `last_packet` is the time of the one before them.
     pub(super) fn is_stalled(&mut self, last_packet: Time) -> bool {
         let (pipe, waited) = match self {
-            Self::File | Self::Redirected => return false,
+            Self::File | Self::Redirected | Self::Copied { .. } => return false,
             Self::Reader(_) => return is_recent(last_packet),
             Self::FollowedFile | Self::Live => return true,
             Self::Pipe { pipe, .. } if pipe.is_readable(Duration::ZERO) => return false,

@@ -27,6 +27,7 @@ use super::{CaptureError, CaptureReader, InputDescription, Location, Names, Pack
 use crate::decisions::DecisionLog;
 use crate::stream::OpenHellos;
 
+mod copying;
 mod input;
 mod opening;
 #[cfg(test)]

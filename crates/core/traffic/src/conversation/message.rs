@@ -8,10 +8,11 @@ use std::sync::Arc;
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{
-    BrokerIdentity, ClientId, ClusterKey, Cut, Framed, MASK, Marks, MessageLayout, TopicList, TopicNames,
+    BrokerIdentity, ClientId, ClusterKey, Cut, Framed, MASK, Marks, MessageLayout, TopicId, TopicList, TopicNames,
 };
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::repair::Diagnosis;
+use kafkascope_protocol::select::TopicIdReader;
 
 use super::timing::{Timing, Wait};
 use super::{Chunk, SharedBuffer};
@@ -258,7 +259,7 @@ impl<'a> Framed<'a> for Message<'a, '_> {
     }
 }
 
-impl<'a> Message<'a, '_> {
+impl<'a, 'p> Message<'a, 'p> {
     /// The client id; for a response, that of its request, or else that of all requests on its connection. A bare SASL
     /// token has the first one of its connection.
     #[inline]
@@ -298,6 +299,31 @@ impl<'a> Message<'a, '_> {
     /// The topics of a Fetch request's session, unless the request names them all.
     pub fn session_topics(&self) -> Option<TopicList> {
         self.topics.list(self.layout.context.session_topics?)
+    }
+
+    /// The id of the topic that it means by a name, if the messages up to it have shown that.
+    pub fn topic_id(&self, name: &str) -> Option<TopicId> {
+        let id_in = |cluster| {
+            let generation = self.topics.generation_in(cluster, name.as_bytes(), self.time);
+            self.topics.known_id_in(cluster, name, generation)
+        };
+        // Only making sure of the cluster may take a pass over the capture.
+        id_in(self.topics.known_cluster(self.broker, self.connection.0))?;
+        id_in(self.topics.cluster(self.broker, self.connection.0))
+    }
+
+    /// Whether it or its fetch session has the id of a topic whose name is inferred.
+    #[inline]
+    pub fn has_inferred_topic(&self, reader: &mut TopicIdReader<'p>) -> bool {
+        let is_inferred = |id: &TopicId| self.topics.topic(*id).is_some_and(|topic| topic.is_inferred);
+        self.topics.may_infer()
+            && (reader.read(&self.layout, self.frame).iter().any(is_inferred)
+                || self.session_ids().iter().any(is_inferred))
+    }
+
+    /// The ids of [these topics](Message::session_topics), if its session has ids.
+    pub fn session_ids(&self) -> Box<[TopicId]> {
+        self.layout.context.session_topics.map(|list| self.topics.ids_of_list(list)).unwrap_or_default()
     }
 
     /// The cluster of its broker. Finding it may take a pass over the capture.

@@ -179,7 +179,7 @@ pub(super) struct Shared<'p, S: ?Sized> {
     pub(super) spare: Spare,
     pub(super) topics: TopicNames,
     pub(super) names: Names,
-    pub(super) topic_learner: TopicLearner,
+    pub(super) topic_learner: TopicLearner<'p>,
     pub(super) cluster_learner: ClusterLearner,
     pub(super) broker_learner: BrokerLearner,
     /// Replaces both learners once the whole capture has been read ahead.

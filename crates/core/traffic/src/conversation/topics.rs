@@ -5,9 +5,12 @@
 //! - messages that contain both id and name ([`Plan::has_topic_ids`]), and records of the metadata log: `pairs`;
 //! - the same batch under a name and under an id: `batches`;
 //! - the records that coordinators write: `coordinators`.
+//!
+//! `lifetimes` finds the creations and deletions of topics.
 
 mod batches;
 mod coordinators;
+mod lifetimes;
 mod pairs;
 #[cfg(test)]
 mod tests;
@@ -22,23 +25,27 @@ use kafkascope_protocol::dissect::{
     Visitor, dissect,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, FieldRole, Plan, Side, TopicFormat};
+use kafkascope_protocol::select::TopicIdReader;
 
 use self::batches::Batches;
 use self::coordinators::Coordinators;
+use self::lifetimes::DryRuns;
 use self::pairs::Pairs;
 use super::picker::{Pick, Picker};
 use crate::stream::ConnectionId;
 
 /// Learns from the messages of a capture, in order.
 #[derive(Debug)]
-pub(super) struct TopicLearner {
+pub(super) struct TopicLearner<'p> {
+    ids: TopicIdReader<'p>,
     hasher: RandomState,
     /// Hashes of recent responses: brokers send the same metadata repeatedly.
-    learned: [u64; 64],
+    learned: [u64; 256],
     /// Number of messages with records so far.
     with_records: u64,
     batches: Batches,
     coordinators: Coordinators,
+    dry_runs: DryRuns,
     has_noted_broker: bool,
 }
 
@@ -92,22 +99,23 @@ const ONLY_FOR_BROKERS: [ApiKey; 8] = [
     ApiKey::SHARE_FETCH,
 ];
 
-impl Default for TopicLearner {
+impl Default for TopicLearner<'_> {
     fn default() -> Self {
-        let (batches, coordinators) = Default::default();
         Self {
+            ids: TopicIdReader::default(),
             hasher: RandomState::default(),
-            learned: [0; 64],
+            learned: [0; 256],
             with_records: 0,
-            batches,
-            coordinators,
+            batches: Batches::default(),
+            coordinators: Coordinators::default(),
+            dry_runs: DryRuns::default(),
             has_noted_broker: false,
         }
     }
 }
 
-impl TopicLearner {
-    pub(super) fn learn<'p>(
+impl<'p> TopicLearner<'p> {
+    pub(super) fn learn(
         &mut self,
         names: &mut TopicNames,
         catalog: &'p Catalog,
@@ -116,29 +124,38 @@ impl TopicLearner {
     ) {
         let Lesson { layout, frame, time, .. } = *lesson;
         let Some((plan, key)) = layout.body.and_then(|plan| Some((plan, ApiKey(plan.api_key?)))) else { return };
+        let is_response = layout.side == Side::Response;
+        // A message that has the names beside the ids is learned from below, and a Produce response repeats its request.
+        if names.has_unseen_ids() && !plan.has_topic_ids() && !(key == ApiKey::PRODUCE && is_response) {
+            for id in self.ids.read(layout, frame) {
+                names.see(*id, time);
+            }
+        }
         if plan.has_records() {
             self.records(names, catalog, picker, lesson);
             return;
         }
         self.coordinators.message(names, key, lesson);
-        let is_response = layout.side == Side::Response;
         if key == ApiKey::PRODUCE && self.batches.awaits_offsets() {
             self.batches.acknowledge(names, lesson, &partitions(picker, lesson));
         }
-        if key == CREATE_TOPICS && is_response {
-            pairs::successes(layout, frame, |name| names.created(name, time));
+        if key == CREATE_TOPICS && self.dry_runs.includes(lesson) {
+            return;
         }
-        if plan.has_topic_ids() && (!is_response || self.is_new(plan, frame)) {
+        if plan.has_topic_ids() && (!is_response || self.is_new(plan, names, lesson)) {
             let evidence = match (key, is_response) {
-                (ApiKey::METADATA | DESCRIBE_TOPIC_PARTITIONS | CREATE_TOPICS, true) | (UPDATE_METADATA, false) => {
-                    Evidence::Current(time)
-                }
+                (ApiKey::METADATA | DESCRIBE_TOPIC_PARTITIONS, true) => Evidence::Broker(time, lesson.broker),
+                (CREATE_TOPICS | DELETE_TOPICS, true) | (UPDATE_METADATA, false) => Evidence::Controller(time),
                 _ => Evidence::Stored,
             };
             dissect(layout, frame, &mut Pairs::new(names, frame, evidence, None));
+            if names.has_unseen_ids() {
+                // It may also have ids without their names, such as a request for the metadata of an id.
+                self.ids.read(layout, frame).iter().for_each(|id| names.see(*id, time));
+            }
         }
-        if key == DELETE_TOPICS && is_response {
-            pairs::successes(layout, frame, |name| names.deleted(name));
+        if is_response {
+            lifetimes::learn(names, key, plan, lesson);
         }
     }
 
@@ -159,7 +176,7 @@ impl TopicLearner {
         by_batches.chain(self.coordinators.inferred.drain(..).map(|id| (id, COORDINATOR))).collect()
     }
 
-    fn records<'p>(
+    fn records(
         &mut self,
         names: &mut TopicNames,
         catalog: &'p Catalog,
@@ -168,10 +185,10 @@ impl TopicLearner {
     ) {
         let Lesson { layout, frame, .. } = *lesson;
         if lesson.may_be_log && names_metadata_log(catalog, layout, frame) {
-            if layout.body.is_some_and(|plan| self.is_new(plan, frame)) {
+            if layout.body.is_some_and(|plan| self.is_new(plan, names, lesson)) {
                 // Brokers do not compress the metadata log.
                 let decoding = DecodeOptions { max_inflate: Some(0), ..DecodeOptions::new(catalog) };
-                dissect(layout, frame, &mut Pairs::new(names, frame, Evidence::Stored, Some(decoding)));
+                dissect(layout, frame, &mut Pairs::new(names, frame, Evidence::Stored, Some((decoding, lesson.time))));
             }
             return;
         }
@@ -196,10 +213,12 @@ impl TopicLearner {
         }
     }
 
-    /// Adds a response, compared without its correlation id, and returns whether it is new.
-    fn is_new(&mut self, plan: &Plan, frame: &[u8]) -> bool {
+    /// Adds a response, compared without its correlation id, and returns whether it may say something new. That depends on
+    /// who says it, and on what has happened to topics since.
+    fn is_new(&mut self, plan: &Plan, names: &TopicNames, lesson: &Lesson<'_, '_>) -> bool {
         const BODY: usize = 8;
-        let hash = self.hasher.hash_one((std::ptr::from_ref(plan).addr(), frame.get(BODY..)));
+        let circumstances = (std::ptr::from_ref(plan).addr(), lesson.broker, names.turnovers());
+        let hash = self.hasher.hash_one((circumstances, lesson.frame.get(BODY..)));
         let slot = hash as usize % self.learned.len();
         self.learned.get_mut(slot).is_some_and(|known| std::mem::replace(known, hash) != hash)
     }
@@ -208,7 +227,7 @@ impl TopicLearner {
 /// Learns a name that no message states. Returns whether the id has got its first name by that.
 fn infer_name(names: &mut TopicNames, id: TopicId, name: &[u8], time: Time) -> bool {
     let was_unnamed = names.known(id).is_none();
-    names.learn(id, name, Evidence::Inferred(time));
+    names.learn(id, name, Evidence::Records(time));
     was_unnamed && names.known(id).is_some()
 }
 

@@ -26,9 +26,7 @@ pub fn comments(pairs: &[(TopicId, Arc<str>)]) -> Vec<String> {
 pub fn stored(captures: &Captures) -> TopicNames {
     let mut names = TopicNames::default();
     for (id, name) in captures.comments().filter_map(parse_topics).flatten() {
-        // The first id of a name keeps its place, as if it was given, but the user can't overrule it.
-        names.learn(id, name.as_bytes(), Evidence::Given);
-        names.learn(id, name.as_bytes(), Evidence::Stored);
+        names.learn(id, name.as_bytes(), Evidence::Saved);
     }
     names
 }

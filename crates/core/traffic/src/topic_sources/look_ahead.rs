@@ -43,7 +43,7 @@ pub fn looking_ahead(
         NameReader::new(captures, settings.clone(), &known).read(VERIFIED, &|_| false);
         for contradiction in known.contradictions().into_iter().filter(Contradiction::has_same_id) {
             let (id, name) = contradiction.found;
-            known.learn(id, name.as_bytes(), Evidence::Stored);
+            known.learn(id, name.as_bytes(), Evidence::Saved);
         }
     }
     // The first line of a longer capture must not wait for its end, so there the main reader learns brokers.

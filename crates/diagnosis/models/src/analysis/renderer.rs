@@ -117,8 +117,8 @@ impl<'p> AnalysisRenderer<'p> {
             if let Some(carried) = row.carried().filter(|_| selects_records) {
                 return carried.selected.records > 0;
             }
-            let (name, id) = (part.name(topic), part.topic_id(topic));
-            rows.filter.accepts_partition(name, id, Some(partition))
+            let id = part.topic_id(topic, self.filter.iter().flat_map(|filter| filter.topic_ids()));
+            rows.filter.accepts_partition(part.name(topic), id, Some(partition))
         });
     }
 

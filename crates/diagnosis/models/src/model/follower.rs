@@ -114,9 +114,8 @@ impl<'p> Follower<'p> {
 
     /// Names the topic ids for which the fetches and commits of a client leave only one possibility.
     pub fn infer_topics(&mut self) {
-        for (id, name) in self.models.partitions.infer_topics(&self.models.names) {
-            self.models.names.infer(id, name);
-        }
+        let inferences = self.models.partitions.infer_topics(&self.models.names);
+        self.models.names.infer(&inferences);
     }
 
     /// Adds what was counted under the id of a topic before its name was known to the rest of that topic, and then

@@ -190,15 +190,6 @@ impl Nodes {
         self.leadership(place)?.leader()
     }
 
-    /// When a topic was last deleted.
-    pub fn deletion_time(&self, topic: Symbol) -> Option<Time> {
-        self.leaders.deletions.get(&topic).copied()
-    }
-
-    pub fn deletions(&self) -> impl Iterator<Item = (Symbol, Time)> {
-        self.leaders.deletions.rows().map(|(topic, time)| (*topic, *time))
-    }
-
     /// The number of replicas that reassignments add or have added to each broker, by its cluster and id.
     pub fn added_replicas(&self, names: &Symbols) -> HashMap<(ClusterKey, i64), u64> {
         let mut counts = HashMap::default();

@@ -109,10 +109,13 @@ impl<'p> Observations<'p> {
         self.names.get(name.0).0
     }
 
-    /// The id of a topic in an observation that wasn't merged yet, if that is known.
-    pub fn topic_id(&self, topic: Symbol) -> Option<TopicId> {
+    /// The id of a topic in an observation that wasn't merged yet, if that is known. Only the `candidates` are looked ahead for.
+    pub fn topic_id(&self, topic: Symbol, mut candidates: impl Iterator<Item = TopicId>) -> Option<TopicId> {
         let Tag { cluster, generation } = Tag::unpack(self.names.tag(topic.0));
-        self.topics.as_ref()?.known_id_in(cluster, str::from_utf8(self.name(topic)?).ok()?, generation)
+        let topics = self.topics.as_ref()?;
+        let name = self.name(topic)?;
+        let known = topics.known_id_in(cluster, str::from_utf8(name).ok()?, generation);
+        known.or_else(|| candidates.find(|id| topics.is_id_of_generation(*id, cluster, name, generation)))
     }
 
     pub fn add_event(&mut self, event: &Event) {

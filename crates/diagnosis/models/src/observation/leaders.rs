@@ -234,8 +234,11 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
             (Some(Meaning::Topic), Value::String(Some(name)), _) if topic_name(name).is_some() => {
                 state.topic = Some((state.depth, TopicName::named(self.message, self.cluster, name)));
             }
-            (Some(Meaning::TopicId), Value::Uuid(id), _) if state.topic.is_none() => {
-                state.topic = Some((state.depth, TopicName::with_id(self.message, self.cluster, id)));
+            (Some(Meaning::TopicId), Value::Uuid(id), _) => {
+                state.topic = Some(match &state.topic {
+                    Some((depth, named)) => (*depth, TopicName::with_both(self.message, self.cluster, &named.name, id)),
+                    None => (state.depth, TopicName::with_id(self.message, self.cluster, id)),
+                });
             }
             (Some(Meaning::Partition), Value::Int(partition), _) => {
                 state.partition = Some((state.depth, Led { partition, ..Led::default() }));

@@ -213,8 +213,11 @@ impl<'p> Reader<'_, '_, 'p> {
 
     fn topic(&self, item: &Item<'_>, keys: &str) -> Option<TopicName> {
         let name = item.text(keys).filter(|name| topic_name(name).is_some());
-        name.map(|name| TopicName::named(self.message, self.cluster, name))
-            .or_else(|| Some(TopicName::with_id(self.message, self.cluster, item.id("topicId")?)))
+        match (name, item.id("topicId")) {
+            (Some(name), Some(id)) => Some(TopicName::with_both(self.message, self.cluster, name, id)),
+            (Some(name), None) => Some(TopicName::named(self.message, self.cluster, name)),
+            (None, id) => Some(TopicName::with_id(self.message, self.cluster, id?)),
+        }
     }
 
     fn interpret(&self, name: &str, it: &Item<'_>) -> Option<Vec<Statement>> {

@@ -1,7 +1,5 @@
 //! Names from the capture, by number.
 
-mod inferred;
-
 use std::fmt::Write;
 use std::hash::{Hash, Hasher};
 use std::net::IpAddr;
@@ -10,8 +8,9 @@ use foldhash::HashMap;
 use kafkascope_base::bounded::Names;
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::text::display_text;
-use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{ClusterKey, Topic, TopicId, TopicNames, uuid_of, uuid_text};
+use kafkascope_protocol::dissect::{
+    ClusterKey, Inference, Inferences, Lifetime, Topic, TopicId, TopicNames, topic_name, uuid_of, uuid_text,
+};
 use kafkascope_query::filter::{literal, pattern_of};
 use kafkascope_traffic::conversation::Message;
 
@@ -62,6 +61,16 @@ pub(crate) struct TopicName {
 impl TopicName {
     pub(super) fn named(message: &Message<'_, '_>, cluster: ClusterKey, name: &[u8]) -> Self {
         Self { name: name.into(), tag: Tag::of_name(message, cluster, name).pack() }
+    }
+
+    /// A lagging broker lists a name with the id of a deleted topic, so a known id decides.
+    pub(super) fn with_both(message: &Message<'_, '_>, cluster: ClusterKey, name: &[u8], id: TopicId) -> Self {
+        match message.topics.known(id) {
+            Some(topic) if topic.name.as_bytes() == name => {
+                Self { name: name.into(), tag: Tag { cluster, generation: topic.generation }.pack() }
+            }
+            _ => Self::named(message, cluster, name),
+        }
     }
 
     pub(super) fn with_id(message: &Message<'_, '_>, cluster: ClusterKey, id: TopicId) -> Self {
@@ -123,12 +132,12 @@ const MAX_SHOWN: usize = 128;
 pub struct Symbols {
     names: Names,
     topics: TopicNames,
-    /// Topics that occurred by id before their name was known, which happens with pipes and live traffic.
+    /// Topics that occurred by id before their name was known, as with pipes, live traffic and inferred names.
     late: HashMap<Symbol, Topic>,
     /// Those with messages.
     clusters: Vec<ClusterKey>,
-    /// The id and the name of each topic for which they were joined without proof, under both symbols.
-    inferred: HashMap<Symbol, (Symbol, Symbol)>,
+    /// The messages come with the inferences of the whole capture, by which the filter has selected them.
+    pub(crate) has_given_inferences: bool,
     pub(crate) has_overflowed: bool,
 }
 
@@ -165,22 +174,54 @@ impl Symbols {
     /// Gives names to the topic ids that occurred so far.
     pub(crate) fn learn(&mut self, topics: TopicNames) {
         for id in topics.changed_since(self.topics.version()) {
-            let tags = self.clusters.iter().map(|&cluster| Tag { cluster, generation: UNNAMED }.pack());
-            let symbols = tags.filter_map(|tag| self.names.find(Some(uuid_text(id).as_bytes()), tag));
-            self.late.extend(symbols.filter_map(|symbol| Some((Symbol(symbol), topics.known(id)?))));
+            self.rename(id, topics.known(id));
         }
-        self.topics = topics;
+        self.has_given_inferences = topics.may_infer();
+        let inferences = topics.inferences().or(self.topics.inferences()).cloned();
+        self.topics = topics.with_inferences(inferences);
+    }
+
+    /// Hands further inferences to the owner of the names.
+    pub(crate) fn infer(&mut self, new: &[Inference]) {
+        if new.is_empty() {
+            return;
+        }
+        let all = [&self.topics.inferred(), new].concat();
+        self.topics = self.topics.clone().with_inferences(Some(Inferences::new(all)));
+        for Inference { id, name, generation, .. } in new {
+            self.rename(*id, Some(Topic { name: name.clone(), generation: *generation, is_inferred: true }));
+        }
+    }
+
+    /// The inference that two symbols are one topic.
+    pub(crate) fn inference(&self, id: Symbol, name: Symbol) -> Option<Inference> {
+        Some(Inference {
+            id: self.topic_id(id)?,
+            cluster: self.cluster(name),
+            name: topic_name(self.bytes(name))?.into(),
+            generation: self.generation(name)?,
+        })
+    }
+
+    fn rename(&mut self, id: TopicId, topic: Option<Topic>) {
+        let Some(topic) = topic else { return };
+        for &cluster in &self.clusters {
+            let tag = Tag { cluster, generation: UNNAMED }.pack();
+            if let Some(symbol) = self.names.find(Some(uuid_text(id).as_bytes()), tag) {
+                self.late.insert(Symbol(symbol), topic.clone());
+            }
+        }
     }
 
     /// For each topic id that got its name late: the symbol that the topic has since.
     pub(crate) fn successors(&self) -> HashMap<Symbol, Symbol> {
-        let all = self.late.keys().chain(self.inferred.keys()).map(|topic| (*topic, self.united(*topic)));
+        let all = self.late.keys().map(|topic| (*topic, self.united(*topic)));
         all.filter(|(topic, successor)| topic != successor).collect()
     }
 
     /// The successor of a topic, or the topic itself.
     pub fn united(&self, topic: Symbol) -> Symbol {
-        let Some(late) = self.late.get(&topic) else { return self.inferred_name(topic) };
+        let Some(late) = self.late.get(&topic) else { return topic };
         let tag = Tag { generation: late.generation, ..self.tag(topic) };
         self.names.find(Some(late.name.as_bytes()), tag.pack()).map_or(topic, Symbol)
     }
@@ -222,25 +263,44 @@ impl Symbols {
         match self.late.get(&symbol) {
             Some(topic) => topic.name.as_bytes(),
             None if symbol == OTHERS => b"(other)",
-            None => self.names.get(self.inferred_name(symbol).0).0.unwrap_or_default(),
+            None => self.names.get(symbol.0).0.unwrap_or_default(),
         }
     }
 
     /// Tells topics with the same name apart. `None` if only its id is known.
     pub fn generation(&self, topic: Symbol) -> Option<u32> {
-        Some(
-            self.late
-                .get(&topic)
-                .map_or_else(|| self.tag(self.inferred_name(topic)).generation, |late| late.generation),
-        )
-        .filter(|tag| *tag != UNNAMED)
+        let generation = self.late.get(&topic).map_or_else(|| self.tag(topic).generation, |late| late.generation);
+        (generation != UNNAMED).then_some(generation)
     }
 
-    /// Whether the name of a topic has passed to another topic id. The deletion between them needn't be in the capture.
-    pub fn is_replaced(&self, topic: Symbol) -> bool {
-        let Some(generation) = self.generation(topic) else { return false };
-        let end = Time::from_nanoseconds(i64::MAX);
-        generation != self.topics.generation_in(self.cluster(topic), self.bytes(topic), end)
+    /// When a topic was created and deleted, as far as the messages so far show.
+    pub fn lifetime(&self, topic: Symbol) -> Lifetime {
+        match self.generation(topic) {
+            Some(generation) => self.topics.lifetime(self.cluster(topic), self.bytes(topic), generation),
+            None => self.topic_id(topic).map(|id| self.topics.lifetime_of_id(id)).unwrap_or_default(),
+        }
+    }
+
+    /// The lifetime of the topic that had the name before this one.
+    pub fn predecessor(&self, topic: Symbol) -> Option<Lifetime> {
+        let (cluster, name) = (self.cluster(topic), self.bytes(topic));
+        let generation = self.topics.predecessor(cluster, name, self.generation(topic)?)?;
+        Some(self.topics.lifetime(cluster, name, generation))
+    }
+
+    /// Whether a topic doesn't exist any more. A newer one may have its name.
+    pub fn is_deleted(&self, topic: Symbol) -> bool {
+        self.lifetime(topic).is_deleted()
+    }
+
+    /// A sentence without a period, for outputs that rest on inferred names.
+    pub fn inference_note(&self) -> Option<String> {
+        self.topics.inference_note()
+    }
+
+    /// The id that was inferred for a topic's name, as Kafka prints it.
+    pub fn inferred_id(&self, topic: Symbol) -> Option<String> {
+        self.topics.inferred_id(self.cluster(topic), self.bytes(topic), self.generation(topic)?).map(uuid_text)
     }
 
     /// The id of a topic, if the capture has shown it.
@@ -297,9 +357,6 @@ impl Symbols {
 
     /// Adds a condition to a filter: `topic=orders`.
     pub fn condition(&self, filter: &mut String, field: &str, name: Symbol) {
-        if let Some([both, ..]) = self.inferred_conditions(name).filter(|_| field == "topic") {
-            return filter.extend([&both, " "]);
-        }
         // Writing to a string can't fail.
         let _ = write!(filter, "{field}={} ", literal(&pattern_of(self.bytes(name))));
     }

@@ -37,7 +37,9 @@ impl ExchangeTable {
     pub(super) fn item(&mut self, item: &Listed<Summarized>, out: &mut dyn Write) -> io::Result<()> {
         let Listed::Exchange(exchange) = item else { return Ok(()) };
         let columns = self.layout.columns.iter().enumerate();
-        self.rows.add_stored(&self.layout, columns.map(|(number, column)| cell(exchange, number, column.source)));
+        let cells = columns.map(|(number, column)| cell(exchange, number, column.source));
+        let has_inferred_topic = exchange.halves().any(|half| half.data.cells.has_inferred_topic);
+        self.rows.add_stored(&self.layout, cells, has_inferred_topic);
         if self.rows.size() >= LARGE { self.writer.write(&mut self.rows, out) } else { Ok(()) }
     }
 

@@ -30,11 +30,10 @@ use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use foldhash::HashMap;
 use kafkascope_base::time::Time;
 use kafkascope_document::{Counted, Filtering};
 use kafkascope_pipeline::{Input, Report, Summary};
-use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::dissect::{DecodeOptions, TopicNames, uuid_of};
 use kafkascope_query::filter::Matcher;
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::capture::Notice;
@@ -144,15 +143,6 @@ pub struct Occurrence {
     pub number: u64,
 }
 
-/// The names that only the models know, because they rest on comparing fetches with commits.
-#[derive(Debug, Default)]
-pub struct InferredTopics {
-    /// Ids with their names.
-    pub names: Vec<(String, String)>,
-    /// The sentence that says so, without a period.
-    pub note: Option<String>,
-}
-
 impl LineKind {
     /// What the summary of such a line counts.
     pub fn counted(self) -> Counted {
@@ -164,29 +154,43 @@ impl LineKind {
 }
 
 impl Folded {
-    /// Puts the names in the place of the ids, so that topics are called as in the other reports.
-    pub fn name_topics(&mut self, inferred: &InferredTopics) {
-        self.introduction.extend(inferred.note.iter().map(|note| format!("{note}.")));
-        let names: HashMap<&str, &str> = inferred.names.iter().map(|(id, name)| (&**id, &**name)).collect();
+    /// Puts names in the place of the ids that have got theirs late, so that topics are called as in the other reports.
+    pub fn name_topics(&mut self, names: &TopicNames) {
         for line in self.sections.iter_mut().flat_map(|section| &mut section.lines) {
-            line.request = with_names(&line.request, &names);
-            line.response = with_names(&line.response, &names);
+            line.request = with_names(&line.request, names);
+            line.response = with_names(&line.response, names);
         }
+    }
+
+    /// Says which names are inferred.
+    pub fn note_inferences(&mut self, names: &TopicNames) {
+        self.introduction.extend(names.inference_note().map(|note| format!("{note}.")));
     }
 }
 
-fn with_names(text: &str, names: &HashMap<&str, &str>) -> String {
-    let ends_word = |letter: char| !letter.is_ascii_alphanumeric() && !"-_.".contains(letter);
+/// Whether no name or id of a topic can have a character.
+fn ends_word(letter: char) -> bool {
+    !letter.is_ascii_alphanumeric() && !"-_.".contains(letter)
+}
+
+fn with_names(text: &str, names: &TopicNames) -> String {
     let mut result = String::new();
     for piece in text.split_inclusive(ends_word) {
         let word = piece.trim_end_matches(ends_word);
-        result.push_str(names.get(word).unwrap_or(&word));
+        // A member id can look like a topic id.
+        let id = uuid_of(word.as_bytes()).filter(|id| names.had_no_name(*id));
+        result.push_str(id.and_then(|id| names.name(id)).as_deref().unwrap_or(word));
         result.push_str(piece.trim_start_matches(|letter| !ends_word(letter)));
     }
     result
 }
 
 impl Line {
+    /// Whether its text has the name of a topic.
+    pub fn has_topic(&self, name: &str) -> bool {
+        self.request.split(ends_word).chain(self.response.split(ends_word)).any(|word| word == name)
+    }
+
     /// The request, the response and the remarks.
     pub fn summary(&self) -> String {
         let mut summary = self.request.clone();

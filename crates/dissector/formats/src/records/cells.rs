@@ -5,6 +5,7 @@ use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::history::History;
 use kafkascope_query::records::text::{headers, marker, notes, partition, readable, troubles};
 use kafkascope_query::records::{Batch, Record};
+use kafkascope_query::row::INFERRED_TOPIC;
 use kafkascope_traffic::conversation::Message;
 
 /// Its texts are safe to print.
@@ -38,6 +39,7 @@ impl RecordCells {
         let mut of_batch: Vec<String> = troubles(catalog, Some(history), batch).into_iter().flatten().collect();
         let has_trouble = !of_batch.is_empty() || record.faults > 0;
         of_batch.extend(message.is_forwarded().then(|| "forwarded".to_owned()));
+        of_batch.extend(batch.has_inferred_topic.then(|| INFERRED_TOPIC.to_owned()));
         let notes = notes(&of_batch, record);
         let (key, value) = match record.control {
             Some(control) => (String::new(), marker(catalog, control)),

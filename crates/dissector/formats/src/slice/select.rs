@@ -4,9 +4,10 @@ use std::io;
 
 use foldhash::{HashMap, HashSet, HashSetExt};
 use kafkascope_index::{Entry, MessageBuffer, MessageIndex, Step};
-use kafkascope_protocol::dissect::{Member, Span, TopicId, Value, Visitor, dissect};
+use kafkascope_protocol::dissect::TopicId;
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_traffic::conversation::{Message, MessageKind};
+use kafkascope_protocol::select::TopicIdReader;
+use kafkascope_traffic::conversation::MessageKind;
 use kafkascope_traffic::topic_sources::Pairs;
 
 use super::unreadable;
@@ -46,6 +47,7 @@ pub fn add_required(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) -> io::Res
     let last = numbers.iter().copied().max().unwrap_or(0);
     let entries = || index.entries(0, Step::Forward).take_while(|entry| entry.index <= last);
     let mut buffer = MessageBuffer::sequential();
+    let mut reader = TopicIdReader::default();
     // Each connection's last handshake with the bare tokens after it, and its last JoinGroup, unless they were added.
     let mut earlier: HashMap<_, Vec<u64>> = HashMap::default();
     // Topic ids, and the first selected message with each.
@@ -55,8 +57,8 @@ pub fn add_required(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) -> io::Res
             numbers.extend(entry.request);
             let message = index.message(entry.index, &mut buffer).map_err(|error| unreadable(entry.index, &error))?;
             if entry.key != Some(ApiKey::METADATA) {
-                for id in topic_ids(&message) {
-                    unnamed.entry(id).or_insert(entry.index);
+                for id in reader.read(&message.layout, message.frame) {
+                    unnamed.entry(*id).or_insert(entry.index);
                 }
             }
             let context = message.layout.context;
@@ -97,9 +99,10 @@ pub fn add_required(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) -> io::Res
         if unnamed.is_empty() {
             break;
         }
-        for id in topic_ids(&index.message(response, &mut buffer).map_err(|error| unreadable(response, &error))?) {
-            if unnamed.get(&id).is_some_and(|first| *first > response) {
-                unnamed.remove(&id);
+        let message = index.message(response, &mut buffer).map_err(|error| unreadable(response, &error))?;
+        for id in reader.read(&message.layout, message.frame) {
+            if unnamed.get(id).is_some_and(|first| *first > response) {
+                unnamed.remove(id);
                 numbers.extend([request, response]);
             }
         }
@@ -118,35 +121,15 @@ pub(super) fn named_topics(
     let names = index.topics();
     let mut unseen: HashSet<TopicId> = wanted.into_iter().collect();
     let (mut buffer, mut found) = (MessageBuffer::sequential(), Vec::new());
+    let mut reader = TopicIdReader::default();
     for number in numbers {
         if unseen.is_empty() {
             break;
         }
         let message = index.message(number, &mut buffer).map_err(|error| unreadable(number, &error))?;
-        let ids = topic_ids(&message).into_iter().filter(|id| unseen.remove(id));
+        let ids = reader.read(&message.layout, message.frame).iter().copied().filter(|id| unseen.remove(id));
         found.extend(ids.filter_map(|id| Some((id, names.known(id)?))));
     }
     found.sort_by_key(|(_, topic)| topic.generation);
     Ok(found.into_iter().map(|(id, topic)| (id, topic.name)).collect())
-}
-
-fn topic_ids(message: &Message<'_, '_>) -> Vec<TopicId> {
-    let mut ids = TopicIds(Vec::new());
-    if message.layout.body.is_some_and(|plan| plan.top().has_topics) {
-        dissect::<dyn kafkascope_protocol::dissect::Visitor>(&message.layout, message.frame, &mut ids);
-    }
-    ids.0
-}
-
-struct TopicIds(Vec<TopicId>);
-
-impl<'p> Visitor<'p> for TopicIds {
-    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
-        if let Value::Uuid(id) = value
-            && id != [0; 16]
-            && member.field().is_some_and(|field| field.topic.is_some())
-        {
-            self.0.push(id);
-        }
-    }
 }

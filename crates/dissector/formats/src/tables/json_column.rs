@@ -45,6 +45,7 @@ static MEMBERS: &[&str] = &[
     "expectedCorrelationId",
     "assumedVersion",
     "guessed",
+    "topicInferred",
     "gap",
     "_tls",
     "header",

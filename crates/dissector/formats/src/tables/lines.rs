@@ -68,7 +68,9 @@ impl LineWriter {
                     changed_in_common.push(number);
                 }
             }
-            target.extend(is_json.then_some(b'}'));
+            if *is_json {
+                end_object(target, row.has_inferred_topic);
+            }
         }
         if *is_json {
             return self.fill_gaps::<true>(out, row, changed);
@@ -97,6 +99,11 @@ impl LineWriter {
         }
         out.extend_from_slice(self.common.get(copied..).unwrap_or_default());
     }
+}
+
+/// Ends the JSON of a row. The mark is no column, because those are the same for every capture, and few rows have it.
+pub(super) fn end_object(out: &mut Vec<u8>, has_inferred_topic: bool) {
+    out.extend_from_slice(if has_inferred_topic { b",\"topic_inferred\":true}" } else { b"}" });
 }
 
 #[inline(never)]

@@ -9,6 +9,7 @@ use kafkascope_base::time::Time;
 use kafkascope_pipeline::Rows;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::repair::Repairer;
+use kafkascope_protocol::select::TopicIdReader;
 use kafkascope_query::records::{self, Batch, Decoding, Found, Record};
 use kafkascope_query::zone::Zone;
 use kafkascope_render::fields::{self, FieldRow};
@@ -40,6 +41,7 @@ pub(crate) struct RowReader<'p> {
     fields: Option<FieldReader<'p>>,
     leaves: fields::FieldReader,
     repairer: Repairer,
+    topic_ids: TopicIdReader<'p>,
     /// The message as a line of JSON.
     line: Vec<u8>,
     connections: HashMap<ConnectionId, Addresses>,
@@ -70,6 +72,7 @@ impl<'p> RowReader<'p> {
             json: NdjsonWriter::new(decoding).without_repairs(),
             leaves: fields::FieldReader::default(),
             repairer: Repairer::default(),
+            topic_ids: TopicIdReader::default(),
             line: Vec::new(),
             connections: HashMap::new(),
         }
@@ -112,6 +115,7 @@ impl<'p> RowReader<'p> {
             fields,
             leaves,
             repairer,
+            topic_ids,
             line,
             connections,
         } = self;
@@ -147,6 +151,7 @@ impl<'p> RowReader<'p> {
             tallies: &[],
             continues_last: false,
             is_plain: false,
+            has_inferred_topic: !layout.table.has_records() && message.has_inferred_topic(topic_ids),
             added: &added,
         };
         if layout.table == Table::Fields {
@@ -168,14 +173,15 @@ impl<'p> RowReader<'p> {
                 layout.table,
             ) {
                 (Found::Batch(batch), Table::Batches) if (Row { batch, ..row }).is_selected() => {
-                    add(&Row { batch, ..row });
+                    add(&Row { batch, has_inferred_topic: batch.has_inferred_topic, ..row });
                 }
                 (Found::Record(batch, record, tallies), Table::Records)
                     if (Row { batch, record, ..row }).is_selected() =>
                 {
                     let is_plain = record.is_plain();
                     let continues_last = last.replace((batch.start, is_plain)) == Some((batch.start, is_plain));
-                    add(&Row { batch, record, tallies, continues_last, is_plain, ..row });
+                    let has_inferred_topic = batch.has_inferred_topic;
+                    add(&Row { batch, record, tallies, continues_last, is_plain, has_inferred_topic, ..row });
                 }
                 _ => {}
             });

@@ -40,6 +40,8 @@ pub(crate) struct Row<'r, 'p> {
     /// the same message.
     pub(super) continues_last: bool,
     pub(super) is_plain: bool,
+    /// It is about a topic whose name is inferred.
+    pub(super) has_inferred_topic: bool,
     /// The values of [`TableLayout::added`].
     pub(super) added: &'r [AddedValue],
 }

@@ -4,6 +4,7 @@ use clap::ValueEnum;
 use kafkascope_document::{CellRef, ColumnType, Contents};
 use kafkascope_protocol::dissect::Cut;
 use kafkascope_protocol::dissect::DecodedValue;
+use kafkascope_protocol::dissect::uuid_text;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::filter::find_field;
 use kafkascope_query::names::code_name;
@@ -89,6 +90,7 @@ const TOPICS: Spec = spec("topics", ColumnType::Texts, Source::Decoded(|row| Cel
 const FAULTS: Spec = spec("faults", ColumnType::Int, Source::Decoded(|row| CellRef::count(row.faults)));
 const BODY: Spec = spec("body", ColumnType::Text, Source::Decoded(|row| CellRef::text(row.body)));
 const TOPIC: Spec = column("topic", ColumnType::Text, |row| CellRef::text(row.batch.topic.as_deref()));
+const TOPIC_ID: Spec = column("topic_id", ColumnType::Text, topic_id);
 const PARTITION: Spec = column("partition", ColumnType::Int, |row| CellRef::int(row.batch.partition));
 const CODEC: Spec =
     column("codec", ColumnType::Text, |row| CellRef::text(row.batch.info.map(|info| info.codec().name())));
@@ -97,6 +99,10 @@ const ABORTED: Spec = column("aborted", ColumnType::Flag, |row| CellRef::flag(ro
 
 fn code<'r>(row: &Row<'r, '_>, enumeration: &str, code: Option<i64>) -> CellRef<'r> {
     CellRef::text(code.map(|code| code_name(row.decoding.catalog, enumeration, code)))
+}
+
+fn topic_id<'r>(row: &Row<'r, '_>) -> CellRef<'r> {
+    row.batch.topic_id_in(row.message).map_or(CellRef::Null, |id| CellRef::Text(uuid_text(id).into()))
 }
 
 fn text(text: &str) -> CellRef<'_> {
@@ -222,6 +228,7 @@ static BATCHES: &[Spec] = &[
     column("faults", ColumnType::Int, |row| CellRef::count(row.batch.faults)),
     ABORTED,
     field("forwarded"),
+    TOPIC_ID,
 ];
 
 static RECORDS: &[Spec] = &[
@@ -266,6 +273,7 @@ static RECORDS: &[Spec] = &[
     varying("tombstone", ColumnType::Flag, |row| {
         CellRef::flag((row.record.faults == 0).then_some(matches!(row.record.value, Contents::Null)))
     }),
+    TOPIC_ID,
 ];
 
 /// A message has hundreds of these rows, so they repeat as little of it as possible.

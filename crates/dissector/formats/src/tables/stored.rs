@@ -20,6 +20,7 @@ pub(crate) struct StoredRow {
     large_body: Option<Box<SharedText>>,
     topics: Vec<Arc<str>>,
     pub(super) added: Vec<AddedValue>,
+    pub(crate) has_inferred_topic: bool,
 }
 
 /// A value of a stored row.
@@ -109,7 +110,7 @@ impl StoredRow {
             _ => store(row.cell(column)),
         };
         let cells = row.layout.needed_columns().map(cell).collect();
-        Self { cells, text, large_body, topics, added: row.added.to_vec() }
+        Self { cells, text, large_body, topics, added: row.added.to_vec(), has_inferred_topic: row.has_inferred_topic }
     }
 
     /// Takes the buffer of [`Row::json`] if the body is large.

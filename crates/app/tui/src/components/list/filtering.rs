@@ -4,7 +4,9 @@ use std::time::{Duration, Instant};
 
 use kafkascope_base::units::counted;
 use kafkascope_index::MessageBuffer;
+use kafkascope_protocol::dissect::Inferences;
 use kafkascope_query::filter::{ConditionSet, Filter};
+use kafkascope_report::inferred_topics;
 
 use super::{CursorRule, List};
 use crate::components::context::Context;
@@ -24,6 +26,10 @@ use crate::panes::help::{self, Help};
 #[derive(Debug, Default)]
 pub(super) struct TopicNames {
     version: u64,
+    inferences: Option<Inferences>,
+    /// The number of messages when the filter was last started again to infer names, and the earliest time for the next try.
+    inference_tried_with: u64,
+    next_inference: Option<Instant>,
     /// Newer ones aren't applied before this.
     not_before: Option<Instant>,
     /// Number of conflicts with `--topics` that have been reported.
@@ -33,6 +39,8 @@ pub(super) struct TopicNames {
 /// Minimum interval between two sets of names, which restart filters and pages. It grows with the number of messages.
 const PAUSE: Duration = Duration::from_millis(500);
 const PAUSE_PER_MESSAGE: Duration = Duration::from_micros(5);
+/// Inferring names in a stream is mostly in vain, so it waits this many pauses.
+const PAUSES_PER_INFERENCE: u32 = 10;
 
 impl List {
     /// Lists only matching messages, or all if there is no filter.
@@ -168,7 +176,10 @@ impl List {
     pub(crate) fn apply_topic_names(&mut self, context: &Context, input: &InputProgress) -> Requests {
         let mut requests = Requests::none();
         let topics = context.index.topics();
-        if topics.version() == self.topic_names.version || input.is_paused() {
+        let has_new_inferences = topics.inferences() != self.topic_names.inferences.as_ref();
+        let has_new_names = topics.version() != self.topic_names.version || has_new_inferences;
+        let is_inference_due = self.is_inference_due(context, input);
+        if !has_new_names && !is_inference_due || input.is_paused() {
             return requests;
         }
         if !input.has_ended() && self.topic_names.not_before.is_some_and(|time| !context.clock.has_reached(time)) {
@@ -179,14 +190,34 @@ impl List {
         if contradictions > self.topic_names.contradictions {
             requests.push(notify("--topics contradicts the capture, which wins"));
         }
-        let not_before = context.clock.now().checked_add(pause);
-        self.topic_names = TopicNames { version: topics.version(), not_before, contradictions };
+        if has_new_inferences && let Some(note) = topics.inference_note() {
+            requests.push(notify(note));
+        }
+        let now = context.clock.now();
+        let shown = &mut self.topic_names;
+        shown.version = topics.version();
+        shown.inferences = topics.inferences().cloned();
+        shown.not_before = now.checked_add(pause);
+        shown.contradictions = contradictions;
+        if is_inference_due {
+            shown.inference_tried_with = context.index.len();
+            shown.next_inference = now.checked_add(pause.saturating_mul(PAUSES_PER_INFERENCE));
+        }
         self.decode_rows_again();
         requests.push(InspectorRequest::DecodeAgain);
         let Some(filter) = self.filter.parsed.clone() else { return requests.and(TablesRequest::RenameTopics) };
         self.filter.again = Some(MessageList { forgotten: self.messages().forgotten, ..MessageList::of(Vec::new()) });
         self.filter.start(filter);
         requests
+    }
+
+    /// Whether the filter should start again, because its job begins by inferring the names that it needs.
+    fn is_inference_due(&self, context: &Context, input: &InputProgress) -> bool {
+        let Some(filter) = &self.filter.parsed else { return false };
+        let has_waited = self.topic_names.next_inference.is_none_or(|time| context.clock.has_reached(time));
+        (input.has_ended() || input.is_stream() && has_waited)
+            && self.topic_names.inference_tried_with != context.index.len()
+            && inferred_topics::is_due(&context.index, filter)
     }
 
     pub(crate) fn take_matches(&mut self, rule: CursorRule, context: &Context, input: &InputProgress) -> Requests {

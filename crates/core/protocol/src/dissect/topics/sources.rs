@@ -45,7 +45,7 @@ impl TopicNames {
     #[must_use]
     pub fn receiving(&self, late: &LateNames) -> Self {
         let shared = Shared { late: late.clone(), ..self.shared.fork() };
-        Self { shared: Arc::new(shared), late_names_taken: 0, ..*self }
+        Self { shared: Arc::new(shared), late_names_taken: 0, ..self.clone() }
     }
 
     /// Whether there are late names that this clone hasn't taken.

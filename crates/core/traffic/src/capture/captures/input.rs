@@ -138,7 +138,7 @@ impl Input {
 
     /// Waits until the next packet or the end has arrived. Returns false if no byte has come for this long.
     pub(super) fn wait(&mut self, timeout: Duration) -> bool {
-        let is_all_there = matches!(self.arrival, Arrival::File | Arrival::Redirected);
+        let is_all_there = matches!(self.arrival, Arrival::File | Arrival::Redirected | Arrival::Copied { .. });
         if is_all_there || !matches!(self.stage, Stage::Probing | Stage::Reading) {
             return true;
         }
@@ -200,11 +200,13 @@ impl Input {
     }
 }
 
-/// Whether an error is only due to the end of a file that was followed, or of a pipe that was interrupted.
+/// Whether an error is only due to the end of a file that was followed, or of a pipe that was interrupted or has failed.
 #[cold]
 fn is_end(error: &CaptureError, is_followed: bool, arrival: &Arrival) -> bool {
     match error {
-        CaptureError::Truncated { .. } => is_followed || arrival.is_interrupted(),
+        CaptureError::Truncated { .. } => {
+            is_followed || arrival.is_interrupted() || matches!(arrival, Arrival::Copied { has_failed: true, .. })
+        }
         // That is how decompression reports it.
         CaptureError::Io { source, .. } => source.kind() == io::ErrorKind::UnexpectedEof && arrival.is_interrupted(),
         _ => false,

@@ -2,17 +2,17 @@
 
 use std::fmt;
 use std::fs::File;
-use std::io::{self, Cursor, Read, Seek};
+use std::io::{Read, Seek};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::{
     BoxedReader, Captures, OpenError, Reread, cannot_open, cannot_spool, check_standard_input, is_standard_input,
 };
 use crate::capture::arrival::Arrival;
 use crate::capture::pipe::{self, Pipe};
-use crate::capture::{BuiltInCapture, CaptureError, Flow, InputDescription, expand_folders};
+use crate::capture::{BuiltInCapture, CaptureError, Flow, InputDescription, Rewindable, expand_folders};
 use crate::decisions::DecisionLog;
 
 /// How [`open_input`] reads.
@@ -158,45 +158,11 @@ impl Captures {
         arrival: Arrival,
         reread: Reread,
     ) -> Result<Addition, OpenError> {
-        let input = Rewindable(Arc::new(Mutex::new(Recording { reader, taken: Some(Vec::new()) })));
+        let input = Rewindable::new(reader);
         let added = self.add_arriving(name, Box::new(input.clone()), arrival, reread);
-        let taken = input.lock().taken.take();
-        match (added, taken) {
-            (Err(refusal @ OpenError::Capture { .. }), Some(taken)) => {
-                Ok(Addition::Refused(refusal, Box::new(Cursor::new(taken).chain(input))))
-            }
+        match (added, input.rewind()) {
+            (Err(refusal @ OpenError::Capture { .. }), Some(bytes)) => Ok(Addition::Refused(refusal, bytes)),
             (added, _) => added.map(|()| Addition::Accepted),
         }
-    }
-}
-
-/// Compressed data can be of any length without containing a single byte.
-const MAX_TAKEN: usize = 16 << 20;
-
-/// A reader that outlives the decoders that fail on it.
-#[derive(Clone)]
-struct Rewindable(Arc<Mutex<Recording>>);
-
-struct Recording {
-    reader: BoxedReader,
-    /// All that was read, until it is known whether that is a capture.
-    taken: Option<Vec<u8>>,
-}
-
-impl Rewindable {
-    fn lock(&self) -> MutexGuard<'_, Recording> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Read for Rewindable {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let Recording { reader, taken } = &mut *self.lock();
-        let count = reader.read(buffer)?;
-        match taken {
-            Some(bytes) if bytes.len() < MAX_TAKEN => bytes.extend_from_slice(buffer.get(..count).unwrap_or_default()),
-            _ => *taken = None,
-        }
-        Ok(count)
     }
 }

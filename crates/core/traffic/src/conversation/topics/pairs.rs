@@ -1,20 +1,20 @@
-//! Extracts explicit id-to-name mappings, topic creations and deletions from messages and records.
+//! Extracts explicit id-to-name mappings from messages and records, and the removals of topics from the metadata log.
 
+use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{
-    BatchInfo, DecodeOptions, Evidence, Interest, Member, MessageLayout, Scope, Span, TopicId, TopicNames, Value,
-    Visitor, dissect, value_of,
+    BatchInfo, DecodeOptions, Evidence, Interest, Member, Scope, Span, TopicId, TopicNames, Value, Visitor, value_of,
 };
-use kafkascope_protocol::protocol::{Meaning, Struct, TopicField, Type};
+use kafkascope_protocol::protocol::{Struct, TopicField, Type};
 
-use super::{contents, topic_interest};
+use super::topic_interest;
 
 /// Collects ids and names.
 pub(super) struct Pairs<'n, 'p> {
     names: &'n mut TopicNames,
     frame: &'n [u8],
     evidence: Evidence,
-    /// How to decode records, if they contain topics.
-    decoding: Option<DecodeOptions<'p>>,
+    /// For a part of the metadata log: how to decode its records, and when it was captured.
+    log: Option<(DecodeOptions<'p>, Time)>,
     /// Whether the current batch has a valid checksum.
     is_whole: bool,
     /// Id and name in each enclosing struct that names a topic.
@@ -27,9 +27,9 @@ impl<'n, 'p> Pairs<'n, 'p> {
         names: &'n mut TopicNames,
         frame: &'n [u8],
         evidence: Evidence,
-        decoding: Option<DecodeOptions<'p>>,
+        log: Option<(DecodeOptions<'p>, Time)>,
     ) -> Self {
-        Self { names, frame, evidence, decoding, is_whole: true, open: Vec::new(), interest: Interest::All }
+        Self { names, frame, evidence, log, is_whole: true, open: Vec::new(), interest: Interest::All }
     }
 }
 
@@ -51,7 +51,7 @@ fn struct_of(scope: Scope<'_>) -> Option<&Struct> {
 impl<'p> Visitor<'p> for Pairs<'_, 'p> {
     #[inline]
     fn options(&self) -> Option<DecodeOptions<'p>> {
-        self.decoding
+        self.log.map(|(decoding, _)| decoding)
     }
 
     fn batch(&mut self, facts: BatchInfo) {
@@ -88,37 +88,17 @@ impl<'p> Visitor<'p> for Pairs<'_, 'p> {
     fn value(&mut self, place: Member<'p>, value: Value<'_>, span: Span) {
         let Member::Field(field) = place else { return };
         let Some(topic) = field.topic else { return };
+        if let (Some((_, time)), Value::Uuid(id)) = (self.log, value)
+            && self.is_whole
+            && *field.path == *"RemoveTopicRecord.TopicId"
+        {
+            self.names.removed(id, time);
+        }
         let Some(fields) = self.open.last_mut() else { return };
         match (topic, value) {
             (TopicField::Id, Value::Uuid(id)) => fields.id = Some(id),
             // Decompressed data is in another buffer than the frame.
             (TopicField::Name, Value::String(_)) if span.buffer == 0 => fields.name = Some((field.ty, span)),
-            _ => {}
-        }
-    }
-}
-
-/// Reports the topics for which a response has no error.
-pub(super) fn successes(layout: &MessageLayout<'_>, frame: &[u8], mut found: impl FnMut(&[u8])) {
-    dissect::<dyn Visitor>(layout, frame, &mut Successes { frame, name: None, found: &mut found });
-}
-
-struct Successes<'a> {
-    frame: &'a [u8],
-    /// The topic that the next error code is about.
-    name: Option<&'a [u8]>,
-    found: &'a mut dyn FnMut(&[u8]),
-}
-
-impl<'p> Visitor<'p> for Successes<'_> {
-    fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
-        match (member.field().and_then(|field| field.meaning), value) {
-            (Some(Meaning::Topic), Value::String(name)) => {
-                self.name = name.map(|name| contents(self.frame, span, name.len()));
-            }
-            (Some(Meaning::ErrorCode), Value::Int(code)) => {
-                self.name.take().filter(|_| code == 0).into_iter().for_each(&mut *self.found);
-            }
             _ => {}
         }
     }

@@ -2,22 +2,30 @@ use std::net::Ipv4Addr;
 
 use kafkascope_protocol::dissect::uuid_text;
 use kafkascope_protocol::encode::{self, Header, from_json};
+use kafkascope_testing::catalog;
 use serde_json::{Value as Json, json};
 
 use super::*;
 
 #[test]
 fn responses_that_differ_only_in_correlation_id_are_learned_once() {
-    let catalog = Catalog::builtin();
-    let plan = catalog.plan("MetadataResponse", 12).unwrap();
+    let plan = catalog().plan("MetadataResponse", 12).unwrap();
+    let layout = &MessageLayout::new(catalog(), plan, Side::Response);
     let mut learner = TopicLearner::default();
-    // Size, correlation id, body.
-    let mut is_new =
-        |correlation: u8, body: &[u8]| learner.is_new(plan, &[&[0, 0, 0, 9, 0, 0, 0, correlation], body].concat());
-    assert!(is_new(1, b"orders"));
-    assert!(!is_new(2, b"orders"));
-    assert!(is_new(3, b"parcel"));
-    assert!(!is_new(4, b"parcel"));
+    let mut is_new = |broker: u8, correlation: u8, body: &[u8]| {
+        // Size, correlation id, body.
+        let frame = &[&[0, 0, 0, 9, 0, 0, 0, correlation], body].concat();
+        let broker = (Ipv4Addr::new(10, 0, 0, broker), 9092).into();
+        let lesson =
+            Lesson { layout, frame, time: Time::default(), connection: ConnectionId(1), broker, may_be_log: false };
+        learner.is_new(plan, &TopicNames::default(), &lesson)
+    };
+    assert!(is_new(1, 1, b"orders"));
+    assert!(!is_new(1, 2, b"orders"));
+    assert!(is_new(1, 3, b"parcel"));
+    assert!(!is_new(1, 4, b"parcel"));
+    // Which brokers have listed an id tells its age.
+    assert!(is_new(2, 4, b"parcel"));
 }
 
 const X: TopicRef<'_> = TopicRef::Id([1; 16]);
@@ -27,8 +35,8 @@ const B: TopicRef<'_> = TopicRef::Name(b"b");
 
 /// The traffic of brokers.
 struct Traffic {
-    catalog: Catalog,
-    learner: TopicLearner,
+    catalog: &'static Catalog,
+    learner: TopicLearner<'static>,
     names: TopicNames,
     broker: u8,
     batch: Json,
@@ -37,13 +45,7 @@ struct Traffic {
 impl Traffic {
     fn new() -> Self {
         let batch = json!({ "baseTimestamp": 1_800_000_000_000_i64, "records": [{ "value": "x" }] });
-        Self {
-            catalog: Catalog::builtin(),
-            learner: TopicLearner::default(),
-            names: TopicNames::default(),
-            broker: 1,
-            batch,
-        }
+        Self { catalog: catalog(), learner: TopicLearner::default(), names: TopicNames::default(), broker: 1, batch }
     }
 
     fn send(&mut self, (key, side, version): (ApiKey, Side, i16), body: &Json) -> &mut Self {

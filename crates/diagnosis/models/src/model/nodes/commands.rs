@@ -1,30 +1,19 @@
 //! The outcome of an administrator's request, such as `CreateTopics` or `AlterConfigs`.
 
-use super::leaders::Leaders;
 use crate::model::{EventKind, Subject, Timeline};
-use crate::observation::{EventType, Field, Observation, Symbol};
+use crate::observation::{Field, Observation, Symbol};
 
 /// The most topics or other resources of one request that its event names.
 const MAX_NAMES: usize = 64;
 
-/// Adds the event of a request that asks for a change, and notes the topics that it has deleted.
-pub(super) fn record(
-    request: &Observation<'_>,
-    response: &Observation<'_>,
-    leaders: &mut Leaders,
-    timeline: &mut Timeline,
-) {
+/// Adds the event of a request that asks for a change.
+pub(super) fn record(request: &Observation<'_>, response: &Observation<'_>, timeline: &mut Timeline) {
     let Some((kind, summary)) = &request.command else { return };
     let is_dry_run = request.top().int(Field::ValidateOnly) == Some(1);
     if is_dry_run {
         return;
     }
     let topics = accepted_topics(request, response);
-    if *kind == EventType::TopicDeleted {
-        for topic in &topics {
-            leaders.note_deletion(*topic, response.time);
-        }
-    }
     let resources =
         [Field::Topic, Field::Group, Field::Resource].into_iter().flat_map(|field| names_in(request, field));
     let command = EventKind::Command {

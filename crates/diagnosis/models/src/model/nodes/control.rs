@@ -11,7 +11,7 @@ use super::node::sending_node;
 use super::roster::Recency;
 use super::{Nodes, commands};
 use crate::model::{Coverage, Offset, Subject, Timeline};
-use crate::observation::{EventType, Field, NodeState, Observation, Statement, Symbols};
+use crate::observation::{Field, NodeState, Observation, Statement, Symbols};
 
 /// A node that starts or catches up reads old records of the metadata log. Beyond this margin, they are no events.
 const MAX_NEWS_AGE: Duration = Duration::from_seconds(60);
@@ -58,7 +58,7 @@ impl Nodes {
         if is_registration(request) && response.error().is_none() {
             self.apply_statements(request, names, timeline);
         }
-        commands::record(request, response, &mut self.leaders, timeline);
+        commands::record(request, response, timeline);
     }
 
     fn apply_statements(&mut self, message: &Observation<'_>, names: &mut Symbols, timeline: &mut Timeline) {
@@ -137,11 +137,6 @@ fn apply_statement(
         }
         Statement::Change(kind, topic, text) => {
             let topic = topic.as_ref().map(|topic| names.add_topic(topic));
-            if *kind == EventType::TopicDeleted
-                && let Some(topic) = topic
-            {
-                leaders.note_deletion(topic, message.time);
-            }
             if recency == Recency::News {
                 let subject = Subject { topic, ..Subject::ALL };
                 timeline.change(*kind, subject, format!("{} {text}", subject.name(names)), reference);

@@ -19,8 +19,6 @@ const CONFIRMATION_INTERVAL: Duration = Duration::from_seconds(5);
 #[derive(Debug, Default)]
 pub(super) struct Leaders {
     partitions: Table<Place, Option<Leadership>, MAX_PARTITIONS>,
-    /// When topics were last deleted.
-    pub deletions: Table<Symbol, Time>,
     /// Grows with each change of a partition.
     revision: u64,
     /// Most lists are repeated again and again, and can be skipped if nothing has changed in between.
@@ -64,11 +62,6 @@ impl Leaders {
                 }
             },
         );
-    }
-
-    pub(super) fn note_deletion(&mut self, topic: Symbol, time: Time) {
-        let (_, deleted) = self.deletions.row(topic);
-        *deleted = time;
     }
 
     /// Applies the leaders and replicas that a message names, if it has any.

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use foldhash::{HashMap, HashSet};
+use kafkascope_protocol::dissect::Inference;
 
 use super::Partitions;
 use crate::model::common::Offset;
@@ -93,7 +94,7 @@ impl Occurrences {
 
 impl Partitions {
     /// Topic ids, each with the only name that it can have.
-    pub(in crate::model) fn infer_topics(&self, names: &Symbols) -> Vec<(Symbol, Symbol)> {
+    pub(in crate::model) fn infer_topics(&self, names: &Symbols) -> Vec<Inference> {
         let consumers = self.consumers_of_unnamed_topics(names);
         let mut pairs: Vec<Pair> = consumers.values().flat_map(|consumer| consumer.unrivaled_pairs(names)).collect();
         pairs.retain(|pair| names.cluster(pair.id) == names.cluster(pair.name));
@@ -103,7 +104,8 @@ impl Partitions {
         let occurrences = Occurrences::of(pairs.iter().copied());
         pairs.retain(|pair| occurrences.is_unique(*pair));
         let refuted = self.ids_refuted_by_writes(&pairs);
-        pairs.iter().filter(|pair| !refuted.contains(&pair.id)).map(|pair| (pair.id, pair.name)).collect()
+        pairs.retain(|pair| !refuted.contains(&pair.id));
+        pairs.iter().filter_map(|pair| names.inference(pair.id, pair.name)).collect()
     }
 
     /// If an offset was written under the name and fetched under the id of one topic, its batch would have given the id its

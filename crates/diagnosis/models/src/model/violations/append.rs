@@ -7,13 +7,14 @@ use kafkascope_protocol::protocol::ApiKey;
 
 use super::{Rule, Violation, Violations};
 use crate::model::{Citation, CitedField, Connections, Coverage, Moment, Nodes, Writes};
-use crate::observation::{Field, Observation, Place, Row};
+use crate::observation::{Field, Observation, Place, Row, Symbols};
 
 /// A margin within which a broker is unlikely to forget a producer, or to truncate its log without a sign.
 pub(super) const RECENTLY: Duration = Duration::from_seconds(10);
 
 /// The other models.
 pub(crate) struct Known<'m> {
+    pub names: &'m Symbols,
     pub nodes: &'m Nodes,
     pub connections: &'m Connections,
     pub coverage: &'m Coverage,
@@ -64,7 +65,7 @@ impl Known<'_> {
         before.broker == now.broker
             && (Duration::ZERO..=limit).contains(&(now.time - before.moment.time))
             && self.nodes.leadership(place).is_none_or(|leadership| leadership.since().message < before.moment.message)
-            && self.nodes.deletion_time(place.0).is_none()
+            && self.names.lifetime(place.0).deleted.is_none_or(|deleted| deleted > now.time)
     }
 }
 

@@ -2,11 +2,11 @@
 
 use std::fmt::Write;
 
-use foldhash::HashMap;
+use foldhash::HashSet;
 
 use super::draft::Draft;
 use crate::model::Subject;
-use crate::observation::{EventType, Symbol};
+use crate::observation::EventType;
 use crate::scene::replicated;
 
 pub(super) fn add_events(draft: &mut Draft<'_>) {
@@ -32,13 +32,13 @@ fn add_truncated_replicas(draft: &mut Draft<'_>) {
 fn add_recreated_topics(draft: &mut Draft<'_>) {
     let models = draft.models;
     let names = &models.names;
-    // The new topic can have another symbol than the deleted one.
-    let name_in_cluster = |topic: Symbol| (names.cluster(topic), names.bytes(topic));
-    let mut deletions: HashMap<_, _> =
-        models.nodes.deletions().map(|(topic, time)| (name_in_cluster(topic), time)).collect();
+    let mut reported = HashSet::default();
     for ((topic, _), leadership) in replicated(models) {
         // The first partition speaks for its topic.
-        let Some(deleted) = deletions.remove(&name_in_cluster(topic)) else { continue };
+        if !reported.insert(topic) {
+            continue;
+        }
+        let Some(deleted) = names.predecessor(topic).and_then(|lifetime| lifetime.deleted) else { continue };
         let listing = leadership.since();
         if listing.time > deleted {
             let pause = listing.time - deleted;

@@ -110,9 +110,7 @@ fn count_led_partitions<'m>(
         }
     }
     for (place @ (topic, _), partition) in models.partitions.partitions.rows() {
-        let is_of_current_topic = models.names.bytes(*topic) != METADATA_LOG
-            && models.nodes.deletion_time(*topic).is_none()
-            && !models.names.is_replaced(*topic);
+        let is_of_current_topic = models.names.bytes(*topic) != METADATA_LOG && !models.names.is_deleted(*topic);
         if let Some(leader) = partition.leader
             && is_of_current_topic
             && !listed.contains(place)

@@ -22,12 +22,8 @@ const MAX_LAG_AGE: Duration = Duration::from_seconds(15);
 
 /// The partitions whose leaders or replicas are known, without deleted ones and the metadata log.
 pub fn replicated(models: &Models) -> impl Iterator<Item = (Place, &Leadership)> {
-    models.nodes.leaderships().filter(|&((topic, _), leadership)| {
-        let was_created_after = |deletion| leadership.since().time > deletion && !leadership.is_offline();
-        let exists =
-            models.nodes.deletion_time(topic).is_none_or(was_created_after) && !models.names.is_replaced(topic);
-        exists && models.names.bytes(topic) != METADATA_LOG
-    })
+    let names = &models.names;
+    models.nodes.leaderships().filter(|&((topic, _), _)| !names.is_deleted(topic) && names.bytes(topic) != METADATA_LOG)
 }
 
 /// The [`replicated`] partitions of one cluster.

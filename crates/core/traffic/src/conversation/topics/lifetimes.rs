@@ -1,0 +1,107 @@
+//! Finds the creations and deletions of topics in responses.
+
+use std::collections::VecDeque;
+
+use kafkascope_protocol::dissect::{Member, Span, TopicNames, Value, Visitor, dissect};
+use kafkascope_protocol::protocol::{ApiKey, Meaning, Plan, Side};
+use kafkascope_protocol::wire;
+
+use super::{CREATE_TOPICS, DELETE_TOPICS, Lesson, contents};
+use crate::stream::ConnectionId;
+
+const NONE: i64 = 0;
+const UNKNOWN_TOPIC_OR_PARTITION: i64 = 3;
+const LEADER_NOT_AVAILABLE: i64 = 5;
+
+/// Learns from a response, whose ids have been learned before.
+#[inline]
+pub(super) fn learn(names: &mut TopicNames, key: ApiKey, plan: &Plan, lesson: &Lesson<'_, '_>) {
+    let Lesson { time, broker, .. } = *lesson;
+    match key {
+        CREATE_TOPICS | DELETE_TOPICS => each_topic(lesson, &mut |name, error| match (key, error) {
+            (CREATE_TOPICS, NONE) => names.created(name, time),
+            (DELETE_TOPICS, NONE) => names.deleted(name, time),
+            _ => {}
+        }),
+        ApiKey::METADATA if !plan.has_topic_ids() && names.has_deletions() => {
+            each_topic(lesson, &mut |name, error| match error {
+                NONE => names.listed_without_id(name, true, broker, time),
+                // With ZooKeeper, a broker answers the latter while it creates a topic on first use.
+                UNKNOWN_TOPIC_OR_PARTITION | LEADER_NOT_AVAILABLE => names.listed_without_id(name, false, broker, time),
+                _ => {}
+            });
+        }
+        _ => {}
+    }
+}
+
+/// Reports the name and the error code of each topic in a response.
+fn each_topic(lesson: &Lesson<'_, '_>, found: &mut dyn FnMut(&[u8], i64)) {
+    let mut topics = TopicResults { frame: lesson.frame, name: None, error: None, found };
+    dissect::<dyn Visitor>(lesson.layout, lesson.frame, &mut topics);
+}
+
+struct TopicResults<'a> {
+    frame: &'a [u8],
+    /// What the current topic has had so far. Some APIs have the name first, and others the error code.
+    name: Option<&'a [u8]>,
+    error: Option<i64>,
+    found: &'a mut dyn FnMut(&[u8], i64),
+}
+
+impl<'p> Visitor<'p> for TopicResults<'_> {
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
+        let Some(field) = member.field() else { return };
+        // As in `MetadataResponse.Topics.ErrorCode`. Partitions have error codes of their own.
+        let is_of_topic = field.path.matches('.').count() == 2;
+        match (field.meaning, value) {
+            (Some(Meaning::Topic), Value::String(name)) if is_of_topic => {
+                self.name = Some(contents(self.frame, span, name.map_or(0, <[u8]>::len)));
+            }
+            (Some(Meaning::ErrorCode), Value::Int(code)) if is_of_topic && field.tag.is_none() => {
+                self.error = Some(code);
+            }
+            _ => return,
+        }
+        if let Some((name, error)) = self.name.zip(self.error) {
+            (self.found)(name, error);
+            (self.name, self.error) = (None, None);
+        }
+    }
+}
+
+/// The latest `CreateTopics` requests that only validate. Their responses look like creations, with ids that no topic gets.
+#[derive(Debug, Default)]
+pub(super) struct DryRuns(VecDeque<(ConnectionId, i32)>);
+
+const MAX_DRY_RUNS: usize = 64;
+
+impl DryRuns {
+    /// Follows a message of that API. Returns whether it belongs to a dry run.
+    pub(super) fn includes(&mut self, lesson: &Lesson<'_, '_>) -> bool {
+        if lesson.layout.side == Side::Response {
+            let exchange = wire::frame::correlation_id(lesson.frame).map(|id| (lesson.connection, id));
+            let position = self.0.iter().position(|request| Some(*request) == exchange);
+            return position.and_then(|position| self.0.remove(position)).is_some();
+        }
+        let mut validates_only = ValidateOnly(false);
+        dissect::<dyn Visitor>(lesson.layout, lesson.frame, &mut validates_only);
+        if validates_only.0
+            && let Some((.., correlation)) = wire::frame::request_start(lesson.frame)
+        {
+            if self.0.len() == MAX_DRY_RUNS {
+                self.0.pop_front();
+            }
+            self.0.push_back((lesson.connection, correlation));
+        }
+        validates_only.0
+    }
+}
+
+struct ValidateOnly(bool);
+
+impl<'p> Visitor<'p> for ValidateOnly {
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
+        self.0 |= value == Value::Bool(true) && member.field().is_some_and(|field| field.key() == "validateOnly");
+    }
+}
