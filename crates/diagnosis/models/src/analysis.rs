@@ -10,7 +10,7 @@ use std::sync::Arc;
 use kafkascope_base::time::Time;
 use kafkascope_document::Filtering;
 use kafkascope_pipeline::{Input, Report, Unit};
-use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::{Filter, Matcher, RowBits};
 use kafkascope_traffic::capture::Notice;
@@ -32,6 +32,8 @@ pub struct Analysis<'p> {
     /// Of the messages that match the filter. Empty without [`Analysis::with_statistics`].
     pub statistics: Statistics<'p>,
     has_statistics: bool,
+    /// They wait until the observations with earlier names are merged.
+    last_topics: Option<TopicNames>,
 }
 
 impl<'p> Analysis<'p> {
@@ -42,7 +44,7 @@ impl<'p> Analysis<'p> {
         let mut follower = Follower::new(needs);
         follower.models.coverage = Coverage::new(Filtering::new(filter));
         let (filter, statistics) = (filter.cloned().map(Arc::new), Statistics::default());
-        Self { decoding, needs, filter, matches: None, follower, statistics, has_statistics: false }
+        Self { decoding, needs, filter, matches: None, follower, statistics, has_statistics: false, last_topics: None }
     }
 
     /// An analysis of the messages that an input selects.
@@ -144,6 +146,10 @@ impl<'p> Report<'p> for Analysis<'p> {
         self.follower.models.coverage.use_spans(spans);
     }
 
+    fn last_topics(&mut self, topics: TopicNames) {
+        self.last_topics = Some(topics);
+    }
+
     fn notice(&mut self, notice: Notice) -> io::Result<()> {
         self.follower.notice(notice);
         Ok(())
@@ -156,6 +162,9 @@ impl<'p> Report<'p> for Analysis<'p> {
     }
 
     fn finish(&mut self) -> io::Result<()> {
+        if let Some(topics) = self.last_topics.take() {
+            self.follower.models.names.learn(topics);
+        }
         // A further name would lack the messages that the filter has left out without it.
         if !self.models().names.has_given_inferences {
             self.follower.infer_topics();

@@ -105,6 +105,11 @@ pub trait Report<'p> {
         let _ = spans;
     }
 
+    /// Gives the names of topics after the last packet. A capture may have appended some after its last message.
+    fn last_topics(&mut self, topics: TopicNames) {
+        let _ = topics;
+    }
+
     /// Adds a DNS or ICMP packet, if it [needs transports](Report::needs_transports).
     fn notice(&mut self, notice: Notice) -> io::Result<()> {
         let _ = notice;

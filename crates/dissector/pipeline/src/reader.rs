@@ -154,13 +154,14 @@ impl<'q, 'p> Reader<'q, 'p> {
         session.transports(|sink, transport| sink.destination.transport(transport));
         let spans = session.take_spans();
         session.sink().destination.spans(spans.into());
+        // A broker may have answered after the last message.
+        let mut topics = session.topics().clone();
+        topics.take_late_names();
+        session.sink().destination.last_topics(topics.clone());
         let summary = session.sink().finish()?;
         let (packets, streams, tls) = (session.packets(), *session.streams(), session.tls());
         let (messages, proxies) = (session.counters(), session.proxies());
         let (drops, forwarded) = (captures.drops(), session.forwarded());
-        // A broker may have answered after the last message.
-        let mut topics = session.topics().clone();
-        topics.take_late_names();
         let missed = session.sink().late_names.take().map(|counter| counter.finish(&topics)).unwrap_or_default();
         let collector = session.sink();
         let (stopped_early, unavailable) = (!collector.wants_more(), collector.selection.missing());

@@ -6,6 +6,7 @@ use std::{io, mem, panic, thread};
 
 use kafkascope_base::threads::Refused;
 use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::stream::{Spans, Transport};
 
@@ -113,6 +114,10 @@ impl<'p, R: Report<'p>> Report<'p> for Relay<'_, '_, 'p, R> {
 
     fn spans(&mut self, spans: Arc<Spans>) {
         lock(self.report).spans(spans);
+    }
+
+    fn last_topics(&mut self, topics: TopicNames) {
+        lock(self.report).last_topics(topics);
     }
 
     fn notice(&mut self, notice: Notice) -> io::Result<()> {

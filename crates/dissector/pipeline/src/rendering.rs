@@ -6,7 +6,7 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::FaultSummary;
+use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
 use kafkascope_query::filter::{Known, Matcher, RowBits, RowFilter, Unsearched, Verdict};
 use kafkascope_query::history::History;
 use kafkascope_traffic::capture::Notice;
@@ -30,6 +30,7 @@ pub(super) trait Destination<'p> {
     fn transport(&mut self, transport: Transport);
     fn notice(&mut self, notice: Notice);
     fn spans(&mut self, spans: Arc<Spans>);
+    fn last_topics(&mut self, topics: TopicNames);
     fn tick(&mut self, time: Time);
     /// Merges everything that has arrived so far.
     fn settle(&mut self);
@@ -343,6 +344,10 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
 
     fn spans(&mut self, spans: Arc<Spans>) {
         self.report.spans(spans);
+    }
+
+    fn last_topics(&mut self, topics: TopicNames) {
+        self.report.last_topics(topics);
     }
 
     fn notice(&mut self, notice: Notice) {

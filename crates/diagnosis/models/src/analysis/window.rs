@@ -92,6 +92,7 @@ impl<'p> Report<'p> for Window<'p> {
                 filter: self.current.filter.clone(),
                 matches: self.current.matches.clone(),
                 statistics: Statistics::default(),
+                last_topics: None,
                 ..self.current
             });
         }
