@@ -60,7 +60,7 @@ pub(super) fn run(arguments: &LiveArgs, context: &Context) -> anyhow::Result<End
             live.mask(&login);
         }
         if let Some(recording) = &recording {
-            live.record(recording.start()?);
+            live.record(recording.start(context)?);
         }
         if has_notes && !live.is_stopped() {
             // A program that reads the summary may expect nothing else from a capture without problems.

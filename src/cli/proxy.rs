@@ -81,7 +81,11 @@ fn serve(arguments: &ProxyArgs, config: ClientConfig, context: &Context) -> anyh
     let Started { proxy, tap, mut feed, mut warnings, readiness } = start(arguments, config, context)?;
     process::lower_priority();
     session.clock = tap.clock();
-    record(&mut feed, session.recording().as_ref(), context)?;
+    let mut recording = session.recording();
+    // The terminal UI reads the names of topics later, so its recording starts with its input.
+    if !session.is_interactive() {
+        record(&mut feed, recording.take().as_ref(), context)?;
+    }
 
     if context.input.topics.brokers().settings_file().is_none() && arguments.properties.is_empty() {
         warnings.push("a client with SASL needs SASL_PLAINTEXT instead of PLAINTEXT".to_owned());
@@ -104,7 +108,10 @@ fn serve(arguments: &ProxyArgs, config: ClientConfig, context: &Context) -> anyh
     let ending = Ending { tap, ended };
     let remedy = format!("set the client's {}", info.settings.join(" and "));
     let failure = keep_trying(readiness, proxy.clone(), ending.clone(), remedy.clone());
-    let start = || Ok((feed, ending));
+    let start = || {
+        record(&mut feed, recording.as_ref(), context)?;
+        Ok((feed, ending))
+    };
     let subject = Subject { name: format!("proxy {address}"), proxy: Some(info), ..Subject::default() };
     let end = if session.is_interactive() {
         session.run(subject, start)?

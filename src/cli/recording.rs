@@ -6,13 +6,13 @@ mod report;
 mod viewer;
 
 use std::path::Path;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Once, OnceLock};
 use std::{io, thread};
 
-use kafkascope_base::units::counted;
+use kafkascope_base::units::{self, counted};
 use kafkascope_findings::Severity;
 use kafkascope_formats::format::FormatOptions;
-use kafkascope_live::{Keeper, Recorder, Relay, Relayed, Ring, Switch};
+use kafkascope_live::{Keeper, Recorder, Relay, Relayed, Ring, Switch, TopicSaver};
 use kafkascope_pipeline::{Input, Summary};
 use kafkascope_query::filter::OmissionCounter;
 use kafkascope_report::findings::{self, Watching};
@@ -35,6 +35,8 @@ pub(super) struct Recording {
     keep: Option<(Severity, u32)>,
     /// Set when it is started.
     keeper: Arc<OnceLock<Keeper>>,
+    topic_saver: Arc<OnceLock<TopicSaver>>,
+    note_on_topics: Arc<Once>,
     /// What later files of a ring need of earlier ones. The reader of the packets has to fill it.
     pub(super) hellos: OpenHellos,
     /// Reads the source that saves the packets, so that it never waits for their viewer.
@@ -68,19 +70,41 @@ impl Recording {
             files,
             keep,
             keeper: Arc::default(),
+            topic_saver: Arc::default(),
+            note_on_topics: Arc::new(Once::new()),
             hellos: OpenHellos::default(),
             relay: Relay::default(),
             switch: Switch::default(),
         }))
     }
 
-    /// Creates the first file.
-    pub(super) fn start(&self) -> io::Result<Recorder> {
+    /// Creates the first file. The names of `--topics` must have been read, because it starts with them.
+    pub(super) fn start(&self, context: &Context) -> io::Result<Recorder> {
         let mut recorder = self.files.create()?;
         recorder.repeat(self.hellos.clone());
         recorder.obey(self.switch.clone());
         self.keeper.get_or_init(|| recorder.keeper());
+        context.input.topics.save(self.topic_saver.get_or_init(|| recorder.topic_saver()));
         Ok(recorder)
+    }
+
+    /// Says once if the names of topics can't be saved, or more than double the size of the ring. The format of the
+    /// capture is only known after its header has arrived.
+    pub(super) fn note_topics(&self, context: &Context) {
+        let Some(saver) = self.topic_saver.get() else { return };
+        let note = if saver.lacks_comments() {
+            format!(
+                "the names of topics aren't kept in {}, because the capturing program writes pcap, which has no \
+                 comments; give --topics again when you read it",
+                self.name()
+            )
+        } else if self.files.ring.is_some_and(|ring| saver.size() > ring.size) {
+            let size = units::text(units::bytes, saver.size());
+            format!("the names of topics take {size} in each file of the ring, in addition to --ring-size")
+        } else {
+            return;
+        };
+        self.note_on_topics.call_once(|| context.terminal.note(&note));
     }
 
     /// The size of the terminal UI's copy of the packets. It has no limit without a ring.

@@ -228,12 +228,15 @@ impl<'a> Session<'a> {
         // Opening waits for the header, which may only come with the first packet.
         watch(control.clone(), arguments.duration, Some(Arc::clone(&printing.is_interrupted)));
         let captures = self.open_for_printing(&subject.name, feed).map_err(anyhow::Error::from);
+        self.note_topics();
         let totals = Cell::new(None);
         let end = captures.and_then(|captures| self.print(captures, printing, subject, &control, &totals));
         let end = match &self.recording {
             Some(recording) => end_recording(recording, &control, end)?,
             None => end?,
         };
+        // A broker may have named its first topics meanwhile.
+        self.note_topics();
         for note in control.notes() {
             context.terminal.note(&note);
         }
@@ -241,6 +244,12 @@ impl<'a> Session<'a> {
             self.report_totals(&control, totals);
         }
         Ok(end)
+    }
+
+    fn note_topics(&self) {
+        if let Some(recording) = &self.recording {
+            recording.note_topics(self.context);
+        }
     }
 
     fn report_totals(&self, control: &impl Control, totals: Totals) {
@@ -292,6 +301,7 @@ impl<'a> Session<'a> {
             if is_recorded {
                 Recording::note_filter(None, context);
             }
+            self.note_topics();
             self.report_totals(control, Totals::of(summary));
             add_reported_drops(summary, control);
             summary.stopped_early |= backlog.missed() > 0;

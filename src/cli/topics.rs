@@ -15,6 +15,7 @@ use kafkascope_config::ConfigError;
 use kafkascope_config::topics::paths;
 use kafkascope_config::user_info::user_info;
 use kafkascope_config::values::Setting;
+use kafkascope_live::TopicSaver;
 use kafkascope_pipeline::Summary;
 use kafkascope_protocol::dissect::{Contradiction, MAX_TOPICS, TopicNames, topic_name, uuid_text};
 use kafkascope_protocol::protocol::Catalog;
@@ -149,6 +150,14 @@ impl TopicSources {
             add(&path.display(), &read(path, &format!("{place}: "))?);
         }
         Ok(self.given.get_or_init(|| given))
+    }
+
+    /// Saves the [given](TopicSources::given) names in a recording, and those that brokers add later. Read them first.
+    pub(super) fn save(&self, saver: &TopicSaver) {
+        if let Some(given) = self.given.get() {
+            saver.save(given);
+        }
+        self.brokers.save_late_names(saver);
     }
 
     /// Asks the brokers again for new ids of live traffic, until the result is dropped. `None` if there is no broker.

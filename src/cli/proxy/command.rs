@@ -96,6 +96,7 @@ pub(super) fn run(
     });
     if let Some(recording) = &recording {
         recording.relay.wait();
+        recording.note_topics(context);
     }
     for note in notes.take() {
         log(&note);

@@ -52,7 +52,7 @@ pub(super) fn record(feed: &mut Feed, recording: Option<&Recording>, context: &C
     let Some(recording) = recording else { return Ok(()) };
     let decoding = DecodeOptions { decoders: None, ..context.input.decoding };
     let masker = (!decoding.show_secrets).then(|| Masker::new(decoding, context.input.conversation.clone()));
-    Ok(feed.record(recording.start()?, masker)?)
+    Ok(feed.record(recording.start(context)?, masker)?)
 }
 
 /// Prints notes while something runs. They have a thread of their own, because standard output may be blocked.

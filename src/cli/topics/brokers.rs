@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use kafkascope_base::text::display_text;
 use kafkascope_base::units::counted;
-use kafkascope_live::OwnLogin;
+use kafkascope_live::{OwnLogin, TopicSaver};
 use kafkascope_protocol::dissect::{LateNames, TopicNames};
 use kafkascope_proxy::address::Address;
 use kafkascope_proxy::client_config::{Application, ClientConfig, Setting, SettingsFile, Sources};
@@ -28,6 +28,8 @@ pub(crate) struct Brokers {
     options: Vec<Setting>,
     client: OnceLock<Result<ClientConfig, String>>,
     late_names: LateNames,
+    /// The recording of `-w`, once it has started.
+    saver: OnceLock<TopicSaver>,
     state: Mutex<State>,
 }
 
@@ -97,6 +99,18 @@ impl Brokers {
         Ok(answer.topics)
     }
 
+    /// Saves the late names so far in a recording, and all further ones as they arrive.
+    pub(super) fn save_late_names(&self, saver: &TopicSaver) {
+        self.saver.get_or_init(|| saver.clone()).save(&self.late_names.pairs());
+    }
+
+    fn add_late_names(&self, pairs: &Pairs) {
+        self.late_names.add(pairs);
+        if let Some(saver) = self.saver.get() {
+            saver.save(pairs);
+        }
+    }
+
     /// Says so if the captures have the id of a cluster that no broker is in.
     pub(super) fn note_on_cluster(&self, names: &TopicNames) -> Option<String> {
         let state = self.state();
@@ -126,7 +140,7 @@ impl Brokers {
         let mut failure = None;
         for address in due {
             match self.ask(&address) {
-                Ok(pairs) => self.late_names.add(&pairs),
+                Ok(pairs) => self.add_late_names(&pairs),
                 Err(error) => failure = Some(format!("no new topic names from {error}; the capture goes on")),
             }
         }
@@ -166,7 +180,7 @@ impl TopicBrokers for Brokers {
     fn add(&self, url: &str, names: &TopicNames) -> Result<String, String> {
         let address = topic_names::parse_url(url)?;
         let pairs = self.ask(&address)?;
-        self.late_names.add(&pairs);
+        self.add_late_names(&pairs);
         self.state().has_noted_cluster = false;
         let unnamed = note_on_unnamed(names);
         let note = self.first_note_on_cluster(names).or(unnamed);

@@ -15,21 +15,21 @@ const IDLE: &str =
     "trap ': >ended; exit' TERM; exec 2>/dev/null; : >running; while [ -e running ]; do sleep 0.05; done";
 
 /// A folder with kafkascope and one capturing program.
-struct Host(TempDir);
+pub(super) struct Host(TempDir);
 
 impl Host {
-    fn with(program: &str, steps: &[&str]) -> Self {
+    pub(super) fn with(program: &str, steps: &[&str]) -> Self {
         let host = Self(tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap());
         fs::hard_link(env!("CARGO_BIN_EXE_kafkascope"), host.path("kafkascope")).unwrap();
         script(&host.path(program), &format!("PATH='{}'\n{}", std::env::var("PATH").unwrap(), steps.join("\n")));
         host
     }
 
-    fn path(&self, name: &str) -> PathBuf {
+    pub(super) fn path(&self, name: &str) -> PathBuf {
         self.0.path().join(name)
     }
 
-    fn start(&self, arguments: &str) -> Child {
+    pub(super) fn start(&self, arguments: &str) -> Child {
         let mut command = Command::new(self.path("kafkascope"));
         command.arg("live").args(arguments.split(' ')).current_dir(&self.0).env("PATH", self.0.path());
         command.stdout(Stdio::null()).stderr(File::create(self.path("errors")).unwrap()).spawn().unwrap()
@@ -37,7 +37,7 @@ impl Host {
 
     /// Waits for the end, and returns standard error.
     #[track_caller]
-    fn finish(&self, mut child: Child, code: Option<i32>) -> String {
+    pub(super) fn finish(&self, mut child: Child, code: Option<i32>) -> String {
         wait_until("the end", || child.try_wait().unwrap().is_some());
         let errors = fs::read_to_string(self.path("errors")).unwrap();
         assert_eq!(child.wait().unwrap().code(), code, "{errors}");

@@ -369,3 +369,27 @@ fn the_proxy_logs_in_with_the_profile_of_its_command() {
     let login = mock.requests.try_iter().find(|request| request.api == "SaslAuthenticate").unwrap();
     assert_has(&String::from_utf8_lossy(&login.frame), "\0dev\0of-dev");
 }
+
+#[cfg(unix)]
+#[test]
+fn a_recording_of_the_terminal_ui_has_the_names_from_its_start_and_typed_ones() {
+    let (broker, asked) = (Mock::usual(), Mock::usual());
+    let listing = file("Topic: early TopicId: AAAAAAAAAAAAAAAAAAAHAA");
+    let folder = tempfile::tempdir().unwrap();
+    let saved = folder.path().join("saved.pcapng");
+    let address = broker.url.replace("kafka://", "");
+    let command =
+        format!("kafkascope proxy {address} --listen 0 --topics '{}' -w '{}'", path(&listing), saved.display());
+    let Some(terminal) = crate::tui::Terminal::start("saved-names", (120, 30), &command) else { return };
+    terminal.expect(&["? help"]);
+    crate::live::wait_until("the header", || fs::metadata(&saved).is_ok_and(|about| about.len() > 0));
+    terminal.press(&[&format!(":topics {}", asked.url), "Enter"]);
+    terminal.expect(&["has named"]);
+
+    // The program is still running, so a crash would leave this.
+    let reader = kafkascope::capture::CaptureReader::new(fs::File::open(&saved).unwrap()).unwrap();
+    assert!(reader.comments().iter().any(|comment| comment.ends_with(" early")), "{:?}", reader.comments());
+    let topics = |source: &str| stdout(&["stats", "--by", "topic", "--topics", source, PRODUCTION]);
+    assert_eq!(topics(saved.to_str().unwrap()), topics(DESCRIBED));
+    terminal.quit();
+}

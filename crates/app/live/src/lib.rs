@@ -48,7 +48,7 @@ use own_login::Masked;
 pub use own_login::OwnLogin;
 pub use process::Process;
 use program::{Program, wait_for};
-pub use recorder::{Keeper, Kept, Recorder, Ring};
+pub use recorder::{Keeper, Kept, Recorder, Ring, TopicSaver};
 pub use relay::{Backlog, FullDisk, Relay, RelayOptions, RelayState, Relayed, Room};
 pub use remote::Remote;
 pub use switch::{Switch, Switched};

@@ -2,6 +2,7 @@
 
 mod keeper;
 mod numbering;
+mod topics;
 
 use std::collections::VecDeque;
 use std::io::{self, Write};
@@ -16,6 +17,8 @@ use kafkascope_traffic::stream::OpenHellos;
 use self::keeper::Keeping;
 pub use self::keeper::{Keeper, Kept};
 use self::numbering::{Earlier, number_of, numbered};
+use self::topics::SavedTopics;
+pub use self::topics::TopicSaver;
 use super::blocks::{Format, Kind};
 use super::switch::Gate;
 use super::{Switch, lock};
@@ -34,6 +37,10 @@ struct Writer {
     readers: Readers,
     /// None after a failure.
     file: Option<Output>,
+    /// A failure while another thread saved the names of topics. The thread that records returns it.
+    unreported_failure: Option<io::Error>,
+    /// Other threads may not write any more: the process could end in the middle of their block.
+    has_ended: bool,
     lock: Option<Lock>,
     /// The numbers of the ring's files, oldest first; the last one is being written.
     files: VecDeque<u64>,
@@ -50,11 +57,14 @@ struct Writer {
     format: Format,
     /// The start of every file: section header and interface descriptions.
     preamble: Vec<u8>,
+    /// The length of its first block.
+    header_length: usize,
     /// Repeated in each further file, with the number of those that the current one has.
     hellos: OpenHellos,
     seen_hellos: u64,
-    /// Their bytes don't count for the size of the ring: they could leave no room for packets.
-    hello_bytes: u64,
+    topics: SavedTopics,
+    /// The bytes of hellos and topics. They don't count for the size of the ring: they could leave no room for packets.
+    repeated_bytes: u64,
     gate: Gate,
     counts: CountsPerFile,
     /// An incomplete block.
@@ -93,6 +103,8 @@ impl Recorder {
         let counted = earlier.filter(|_| ring.is_some_and(|ring| ring.files.is_some()));
         let mut writer = Writer {
             file: Some(file),
+            unreported_failure: None,
+            has_ended: false,
             lock,
             path: path.to_owned(),
             ring,
@@ -106,9 +118,11 @@ impl Recorder {
             keeping: None,
             format: Format::Unknown,
             preamble: Vec::new(),
+            header_length: 0,
             hellos: OpenHellos::default(),
             seen_hellos: 0,
-            hello_bytes: 0,
+            topics: SavedTopics::default(),
+            repeated_bytes: 0,
             gate: Gate::default(),
             counts: CountsPerFile::default(),
             pending: Vec::new(),
@@ -158,19 +172,34 @@ impl Recorder {
         Keeper(self.0.clone())
     }
 
+    /// Returns a handle for adding the names of topics to all files from the current one on.
+    pub fn topic_saver(&self) -> TopicSaver {
+        TopicSaver(self.0.clone())
+    }
+
     /// Ends the recording.
     pub(super) fn finish(&mut self) -> io::Result<()> {
         let mut writer = lock(&self.0);
         writer.pending.clear();
         writer.lock = None;
+        writer.has_ended = true;
+        if let Some(error) = writer.unreported_failure.take() {
+            return Err(error);
+        }
         writer.file.as_mut().map_or(Ok(()), Output::flush)
+    }
+}
+
+impl Drop for Recorder {
+    fn drop(&mut self) {
+        lock(&self.0).has_ended = true;
     }
 }
 
 impl Writer {
     fn take(&mut self, bytes: &[u8]) -> io::Result<()> {
         if self.file.is_none() {
-            return Err(io::Error::other("the recording has failed"));
+            return Err(self.unreported_failure.take().unwrap_or_else(|| io::Error::other("the recording has failed")));
         }
         let mut pending = std::mem::take(&mut self.pending);
         if pending.is_empty() {
@@ -183,6 +212,7 @@ impl Writer {
             pending.drain(..written);
         }
         self.pending = pending;
+        self.append_topics()?;
         // Their reader lags behind, so some were in the previous file although they are only known now.
         if self.is_sealed { Ok(()) } else { self.write_hellos() }
     }
@@ -216,8 +246,25 @@ impl Writer {
                 from = to;
                 continue;
             }
+            // A reader of a pipe needs the names before the packets.
+            if kind == Kind::Packet && !self.has_packets && !self.topics.unwritten().is_empty() {
+                self.write(bytes.get(from..to).unwrap_or_default(), &ends)?;
+                ends.clear();
+                from = to;
+                self.append_topics()?;
+            }
             match kind {
-                Kind::Section => (self.preamble, self.counts) = (block.to_vec(), CountsPerFile::default()),
+                Kind::Section => {
+                    self.preamble = block.to_vec();
+                    self.header_length = length;
+                    self.counts = CountsPerFile::default();
+                    if self.written == 0 && from == to {
+                        self.write_header(block)?;
+                        to += length;
+                        from = to;
+                        continue;
+                    }
+                }
                 Kind::Preamble if self.preamble.len() + length <= PREAMBLE_LIMIT => {
                     self.preamble.extend_from_slice(block);
                 }
@@ -245,12 +292,12 @@ impl Writer {
             return Ok(());
         }
         let block = pcapng::hellos(&lines, order);
-        self.hello_bytes += block.len() as u64;
+        self.repeated_bytes += block.len() as u64;
         self.write(&block, &[])
     }
 
     fn is_full(&self, more: u64) -> bool {
-        let size = self.written.saturating_sub(self.hello_bytes).saturating_add(more);
+        let size = self.written.saturating_sub(self.repeated_bytes).saturating_add(more);
         self.has_packets && self.ring.is_some_and(|ring| size > ring.size)
     }
 
@@ -283,13 +330,16 @@ impl Writer {
         (self.file, self.lock) = (Some(file), lock);
         self.add_to_ring();
         (self.written, self.has_packets, self.is_sealed) = (0, false, false);
-        if let Err(error) = self.write(&self.preamble.clone(), &[]) {
+        (self.seen_hellos, self.repeated_bytes) = (0, 0);
+        let mut header = self.preamble.clone();
+        let interfaces = header.split_off(self.header_length);
+        if let Err(error) = self.write_header(&header).and_then(|()| self.write(&interfaces, &[])) {
             // Without its header, it would be no capture.
             let _ = std::fs::remove_file(path);
             return Err(error);
         }
-        (self.seen_hellos, self.hello_bytes) = (0, 0);
         self.counts.begin_file();
+        self.append_topics()?;
         self.write_hellos()?;
         self.keeping.as_mut().map_or(Ok(()), |keeping| keeping.follow(&path, self.number))
     }

@@ -1,4 +1,5 @@
 mod hellos;
+mod topics;
 
 use std::fs;
 #[cfg(unix)]

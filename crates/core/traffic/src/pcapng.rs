@@ -1,6 +1,7 @@
 //! Writes pcapng files (draft-ietf-opsawg-pcapng), either from captured packets or from messages.
 
 mod captured;
+mod comments;
 mod generated_tcp;
 mod packet_builder;
 
@@ -11,6 +12,7 @@ use kafkascope_base::time::Time;
 use crate::capture::{ByteOrder, HELLOS, LinkType, PacketDirection};
 
 pub use captured::CapturedPackets;
+pub use comments::{comment_block, header_with_comments};
 pub use generated_tcp::GeneratedTcp;
 pub use packet_builder::PacketBuilder;
 
@@ -197,10 +199,8 @@ fn packet_of_interface(
 
 /// Returns a block with the lines of [`OpenHellos`](crate::stream::OpenHellos), for a section with this byte order.
 pub fn hellos(lines: &str, order: ByteOrder) -> Vec<u8> {
-    let word = |word: u32| if order == ByteOrder::Big { word.to_be_bytes() } else { word.to_le_bytes() };
     let padding = "\n".repeat(lines.len().next_multiple_of(4) - lines.len());
-    let length = word((12 + lines.len() + padding.len()) as u32);
-    [&word(HELLOS)[..], &length, lines.as_bytes(), padding.as_bytes(), &length].concat()
+    comments::block(HELLOS, [lines, &padding].concat().as_bytes(), order)
 }
 
 /// Writes a block in little-endian byte order, with its length before and after the contents. `out` must only contain

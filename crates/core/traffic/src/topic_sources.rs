@@ -1,4 +1,4 @@
-//! Names of topics from outside of the messages read so far: files that the user gives, the comments of a slice, and
+//! Names of topics from outside of the messages read so far: files that the user gives, comments in captures, and
 //! the rest of the capture.
 //!
 //! If sources disagree, a name in the capture takes precedence, and then the first path. If the capture's name first

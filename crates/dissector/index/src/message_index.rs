@@ -249,10 +249,11 @@ impl<'p> MessageIndex<'p> {
         self.state().topics.clone()
     }
 
-    /// The topics whose names aren't from packets, but from the user or the comments of a slice.
+    /// The topics whose names aren't from packets, but from the user or the comments of a capture.
     pub fn given_topics(&self) -> Vec<TopicId> {
         let state = self.state();
-        [state.given_topics.as_slice(), &state.topics.late_ids()].concat()
+        let appended: Vec<TopicId> = state.names.appended_topics(0).into_iter().map(|(id, _)| id).collect();
+        [state.given_topics.as_slice(), &state.topics.late_ids(), &appended].concat()
     }
 
     /// The number of messages from which the names of topics were last inferred.

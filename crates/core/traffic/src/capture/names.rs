@@ -1,4 +1,4 @@
-//! Host and interface names stored in captures.
+//! Names of hosts, interfaces and topics that are stored in captures.
 //!
 //! Reference: draft-ietf-opsawg-pcapng, sections 4.2 (interfaces) and 4.5 (name resolution).
 
@@ -6,7 +6,8 @@ use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
+use kafkascope_protocol::dissect::{MAX_TOPICS, TopicId};
 
 use super::{Extras, Processes, StreamNumbers};
 
@@ -37,6 +38,7 @@ struct Shared {
     captures: AtomicUsize,
     hosts: AtomicUsize,
     interfaces: AtomicUsize,
+    topics: AtomicUsize,
     extras: AtomicU8,
     names: RwLock<Tables>,
     streams: Arc<StreamNumbers>,
@@ -50,6 +52,9 @@ struct Tables {
     interfaces: Vec<Arc<Interface>>,
     numbers: HashMap<Arc<Interface>, InterfaceId>,
     bytes: usize,
+    /// In order of appearance, each id once.
+    topics: Vec<(TopicId, Arc<str>)>,
+    topic_ids: HashSet<TopicId>,
 }
 
 /// An interface, numbered from 1 across all captures that are read together. Interfaces with the same name and
@@ -134,6 +139,26 @@ impl Names {
         }
         let index = (id.0 as usize).checked_sub(1)?;
         self.shared.names.read().unwrap_or_else(PoisonError::into_inner).interfaces.get(index).cloned()
+    }
+
+    /// The names of topics that were appended to the captures after their headers, without the first `skipped` ones.
+    #[inline]
+    pub fn appended_topics(&self, skipped: usize) -> Vec<(TopicId, Arc<str>)> {
+        if self.shared.topics.load(Ordering::Acquire) <= skipped {
+            return Vec::new();
+        }
+        let tables = self.shared.names.read().unwrap_or_else(PoisonError::into_inner);
+        tables.topics.get(skipped..).unwrap_or_default().to_vec()
+    }
+
+    pub(super) fn add_topics(&self, topics: &[(TopicId, &str)]) {
+        let mut tables = self.shared.names.write().unwrap_or_else(PoisonError::into_inner);
+        for &(id, name) in topics {
+            if tables.topics.len() < MAX_TOPICS && tables.topic_ids.insert(id) {
+                tables.topics.push((id, name.into()));
+            }
+        }
+        self.shared.topics.store(tables.topics.len(), Ordering::Release);
     }
 
     /// What the captures have had besides packets so far.

@@ -195,7 +195,11 @@ impl PcapNg {
                 }
                 INTERFACE_DESCRIPTION => self.describe_interface(&block, body)?,
                 INTERFACE_STATISTICS => self.count_drops(body),
-                NAME_RESOLUTION => self.read_hosts(body),
+                NAME_RESOLUTION => {
+                    self.read_hosts(body);
+                    self.read_topics(appended_options(body));
+                }
+                SECTION_HEADER => self.read_topics(section_options(body)),
                 PROCESS_INFORMATION => self.describe_process(body),
                 DECRYPTION_SECRETS if secrets.len() < SECRETS_LIMIT => {
                     if let Some([TLS_KEY_LOG, length]) = self.order.words(body) {
@@ -246,6 +250,8 @@ impl PcapNg {
             // Its options are noted while they are read.
             INTERFACE_DESCRIPTION => {}
             INTERFACE_STATISTICS => self.note(Extra::Statistics),
+            // A slice writes the names of its topics anew.
+            NAME_RESOLUTION if has_only_topics(body, self.order) => {}
             NAME_RESOLUTION => self.note(Extra::HostNames),
             DECRYPTION_SECRETS => self.note(Extra::Keys),
             _ => self.note(Extra::OtherBlocks),
@@ -449,6 +455,15 @@ impl PcapNg {
         }
     }
 
+    /// Reads the names of topics in the comments of a block after the first header.
+    #[cold]
+    fn read_topics(&self, options: &[u8]) {
+        let Some((names, _)) = &self.names else { return };
+        for comment in Comments::new(options, self.order, 0) {
+            names.add_topics(&parse_topics(&comment).unwrap_or_default());
+        }
+    }
+
     /// Reads a Process Information Block: a process id, and options.
     #[cold]
     fn describe_process(&mut self, body: &[u8]) {
@@ -556,6 +571,20 @@ fn section_order(header: &[u8]) -> Option<ByteOrder> {
 /// Options follow the byte-order magic, the version and the length of the section.
 fn section_options(body: &[u8]) -> &[u8] {
     body.get(16..).unwrap_or_default()
+}
+
+/// The options of a name resolution block without records, as a recording appends it. Other ones have no topics.
+fn appended_options(body: &[u8]) -> &[u8] {
+    const END_OF_RECORDS: [u8; 4] = [0; 4];
+
+    body.strip_prefix(&END_OF_RECORDS).unwrap_or_default()
+}
+
+/// Whether a name resolution block has comments with the names of topics, and nothing else.
+fn has_only_topics(body: &[u8], order: ByteOrder) -> bool {
+    let mut options = Options { options: appended_options(body), order }.peekable();
+    let has_topics = |value| str::from_utf8(value).is_ok_and(|comment| parse_topics(comment).is_some());
+    options.peek().is_some() && options.all(|(code, value)| code == COMMENT && has_topics(value))
 }
 
 impl Block {

@@ -450,6 +450,9 @@ impl DynamicReader<'_, '_> {
         self.tls_stage().finish();
         self.pass_traces_on();
         self.shared().release_all(Urgency::Now);
+        if self.shared().history.is_none() {
+            self.shared().learn_appended_topics();
+        }
         let Shared { cluster_learner, topics, history, counters, .. } = self.shared();
         match history {
             Some(history) if counters.messages == history.messages => topics.advance_to(history.names.version()),

@@ -179,6 +179,8 @@ pub(super) struct Shared<'p, S: ?Sized> {
     pub(super) spare: Spare,
     pub(super) topics: TopicNames,
     pub(super) names: Names,
+    /// How many of the [appended topics](Names::appended_topics) it has learned.
+    pub(super) appended_topics: usize,
     pub(super) topic_learner: TopicLearner<'p>,
     pub(super) cluster_learner: ClusterLearner,
     pub(super) broker_learner: BrokerLearner,
@@ -228,6 +230,7 @@ impl<'p, S: ?Sized> Shared<'p, S> {
             spare: Spare::default(),
             topics: TopicNames::default(),
             names: Names::default(),
+            appended_topics: 0,
             topic_learner: TopicLearner::default(),
             cluster_learner: ClusterLearner::default(),
             broker_learner: BrokerLearner::default(),

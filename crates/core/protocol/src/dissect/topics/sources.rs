@@ -38,6 +38,11 @@ impl LateNames {
         }
         self.0.count.store(given.pairs.len(), Ordering::Release);
     }
+
+    /// All names so far, in the order in which they were added.
+    pub fn pairs(&self) -> Vec<(TopicId, Arc<str>)> {
+        read(&self.0.given).pairs.clone()
+    }
 }
 
 impl TopicNames {

@@ -1,6 +1,6 @@
 //! Passes messages to the learners of clusters, brokers and topic names.
 
-use kafkascope_protocol::dissect::{ClusterKey, Marks};
+use kafkascope_protocol::dissect::{ClusterKey, Evidence, Marks};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 
 use super::{Frame, IdSource, Identity, KafkaConnection};
@@ -28,6 +28,15 @@ impl<S: ?Sized> Shared<'_, S> {
         }
         version.is_some()
     }
+
+    /// Learns the names that the captures have had between their packets since the last call.
+    #[inline]
+    pub(in crate::conversation) fn learn_appended_topics(&mut self) {
+        for (id, name) in self.names.appended_topics(self.appended_topics) {
+            self.topics.learn(id, name.as_bytes(), Evidence::Saved);
+            self.appended_topics += 1;
+        }
+    }
 }
 
 impl KafkaConnection {
@@ -46,6 +55,7 @@ impl KafkaConnection {
         if shared.follows_history() {
             return;
         }
+        shared.learn_appended_topics();
         let layout = &identity.fit.layout;
         let is_certain = layout.side == Side::Request || request.is_some() || layout.marks.has(Marks::EARLIER_REQUEST);
         let Some(key) = layout.body.and_then(|plan| plan.api_key).filter(|_| is_certain) else { return };
