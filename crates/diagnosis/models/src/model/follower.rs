@@ -67,11 +67,14 @@ impl<'p> Follower<'p> {
     /// Adds the next observations, and empties `part`.
     pub fn merge(&mut self, part: &mut Observations<'p>, listener: &mut impl Listener<'p>) {
         self.models.coverage.invalidate_clients();
-        let symbols = self.models.names.add_all(&part.names);
-
-        if let Some(topics) = part.topics.take() {
+        // Names are added in the order of their messages, so that their symbols don't depend on where parts end.
+        let mut symbols = Vec::with_capacity(part.names.count());
+        for (earlier_names, topics) in part.topics.drain(..) {
+            symbols.extend(self.models.names.add_all(&part.names, symbols.len()..earlier_names));
             self.models.names.learn(topics);
         }
+        symbols.extend(self.models.names.add_all(&part.names, symbols.len()..part.names.count()));
+
         for item in part.items.drain(..) {
             match item {
                 Item::Message(mut half) => {

@@ -26,8 +26,8 @@ impl<'p> Observer<'p> {
 
     /// Reads a message. Its names are those of `part`.
     pub fn read(&mut self, message: &Message<'_, 'p>, part: &mut Observations<'p>) -> Observed<'p> {
-        if part.topics.as_ref().map(TopicNames::version) != Some(message.topics.version()) {
-            part.topics = Some(message.topics.clone());
+        if part.topics.last().is_none_or(|(_, topics)| topics.version() != message.topics.version()) {
+            part.topics.push((part.names.count(), message.topics.clone()));
         }
         let mut half = if let Some(mut half) = part.spare.pop() {
             half.data = self.reader.start(message, &mut part.names, Some(&mut half.data));
@@ -89,8 +89,8 @@ impl DerefMut for Observed<'_> {
 #[derive(Debug, Default)]
 pub struct Observations<'p> {
     pub(super) names: Names,
-    /// The topic names as known at the last message.
-    pub(super) topics: Option<TopicNames>,
+    /// Each version of the topic names that the messages had, with the number of `names` before its first message.
+    pub(super) topics: Vec<(usize, TopicNames)>,
     /// Examined messages, to be overwritten. Freeing them on another thread would take longer than examining them.
     #[allow(clippy::vec_box, reason = "the boxes are used again")]
     pub(super) spare: Vec<Box<Half<Observation<'p>>>>,
@@ -112,7 +112,7 @@ impl<'p> Observations<'p> {
     /// The id of a topic in an observation that wasn't merged yet, if that is known. Only the `candidates` are looked ahead for.
     pub fn topic_id(&self, topic: Symbol, mut candidates: impl Iterator<Item = TopicId>) -> Option<TopicId> {
         let Tag { cluster, generation } = Tag::unpack(self.names.tag(topic.0));
-        let topics = self.topics.as_ref()?;
+        let (_, topics) = self.topics.last()?;
         let name = self.name(topic)?;
         let known = topics.known_id_in(cluster, str::from_utf8(name).ok()?, generation);
         known.or_else(|| candidates.find(|id| topics.is_id_of_generation(*id, cluster, name, generation)))

@@ -3,6 +3,8 @@
 use std::fmt::Write;
 use std::hash::{Hash, Hasher};
 use std::net::IpAddr;
+use std::ops::Range;
+use std::sync::Arc;
 
 use foldhash::HashMap;
 use kafkascope_base::bounded::Names;
@@ -134,6 +136,9 @@ pub struct Symbols {
     topics: TopicNames,
     /// Topics that occurred by id before their name was known, as with pipes, live traffic and inferred names.
     late: HashMap<Symbol, Topic>,
+    /// The symbols of those late topics whose names had no symbol yet, by name and tag. They go on standing for their topics,
+    /// so that the models connect what came before a name with what comes after it.
+    continued: HashMap<Arc<str>, Vec<(u32, Symbol)>>,
     /// Those with messages.
     clusters: Vec<ClusterKey>,
     /// The messages come with the inferences of the whole capture, by which the filter has selected them.
@@ -142,9 +147,9 @@ pub struct Symbols {
 }
 
 impl Symbols {
-    /// Adds the names of a part, and returns their new numbers.
-    pub fn add_all(&mut self, names: &Names) -> Vec<Symbol> {
-        names.iter().map(|(name, tag)| self.add(name, tag)).collect()
+    /// Adds names of a part, and returns their new numbers.
+    pub(crate) fn add_all(&mut self, names: &Names, numbers: Range<usize>) -> impl Iterator<Item = Symbol> {
+        numbers.map(move |number| self.add(names.get(number as u32).0, names.tag(number as u32)))
     }
 
     pub(crate) fn add_topic(&mut self, topic: &TopicName) -> Symbol {
@@ -153,7 +158,11 @@ impl Symbols {
 
     /// Adds a name from another table.
     pub(crate) fn adopt(&mut self, other: &Self, symbol: Symbol) -> Symbol {
-        if symbol == OTHERS { OTHERS } else { self.add(other.names.get(symbol.0).0, other.names.tag(symbol.0)) }
+        match other.late.get(&symbol) {
+            Some(topic) => self.add(Some(topic.name.as_bytes()), other.late_tag(symbol, topic)),
+            None if symbol == OTHERS => OTHERS,
+            None => self.add(other.names.get(symbol.0).0, other.names.tag(symbol.0)),
+        }
     }
 
     /// The names of topics that are known so far.
@@ -162,19 +171,32 @@ impl Symbols {
     }
 
     fn add(&mut self, name: Option<&[u8]>, tag: u32) -> Symbol {
-        let known = self.names.find(name, tag);
-        if known.is_none() && tag != 0 {
+        if let Some(known) = self.find(name, tag) {
+            return known;
+        }
+        if tag != 0 {
             self.add_cluster(Tag::unpack(tag).cluster);
         }
-        let is_full = known.is_none() && self.names.size() >= MAX_SIZE;
-        self.has_overflowed |= is_full;
-        if is_full { OTHERS } else { Symbol(known.unwrap_or_else(|| self.names.add_tagged(name, tag))) }
+        if self.names.size() >= MAX_SIZE {
+            self.has_overflowed = true;
+            return OTHERS;
+        }
+        Symbol(self.names.add_tagged(name, tag))
+    }
+
+    fn find(&self, name: Option<&[u8]>, tag: u32) -> Option<Symbol> {
+        self.names.find(name, tag).map(Symbol).or_else(|| {
+            let namesakes = self.continued.get(str::from_utf8(name?).ok()?)?;
+            namesakes.iter().find(|(own, _)| *own == tag).map(|(_, symbol)| *symbol)
+        })
     }
 
     /// Gives names to the topic ids that occurred so far.
     pub(crate) fn learn(&mut self, topics: TopicNames) {
         for id in topics.changed_since(self.topics.version()) {
-            self.rename(id, topics.known(id));
+            if let Some(topic) = topics.known(id) {
+                self.rename(id, &topic);
+            }
         }
         self.has_given_inferences = topics.may_infer();
         let inferences = topics.inferences().or(self.topics.inferences()).cloned();
@@ -189,7 +211,7 @@ impl Symbols {
         let all = [&self.topics.inferred(), new].concat();
         self.topics = self.topics.clone().with_inferences(Some(Inferences::new(all)));
         for Inference { id, name, generation, .. } in new {
-            self.rename(*id, Some(Topic { name: name.clone(), generation: *generation, is_inferred: true }));
+            self.rename(*id, &Topic { name: name.clone(), generation: *generation, is_inferred: true });
         }
     }
 
@@ -203,14 +225,26 @@ impl Symbols {
         })
     }
 
-    fn rename(&mut self, id: TopicId, topic: Option<Topic>) {
-        let Some(topic) = topic else { return };
-        for &cluster in &self.clusters {
-            let tag = Tag { cluster, generation: UNNAMED }.pack();
-            if let Some(symbol) = self.names.find(Some(uuid_text(id).as_bytes()), tag) {
-                self.late.insert(Symbol(symbol), topic.clone());
+    fn rename(&mut self, id: TopicId, topic: &Topic) {
+        let tags = self.clusters.iter().map(|&cluster| Tag { cluster, generation: UNNAMED }.pack());
+        let symbols: Vec<u32> = tags.filter_map(|tag| self.names.find(Some(uuid_text(id).as_bytes()), tag)).collect();
+        for symbol in symbols.into_iter().map(Symbol) {
+            // Better evidence has given the id another name or generation.
+            if let Some(former) = self.late.insert(symbol, topic.clone())
+                && let Some(namesakes) = self.continued.get_mut(&former.name)
+            {
+                namesakes.retain(|(_, other)| *other != symbol);
+            }
+            let tag = self.late_tag(symbol, topic);
+            if self.find(Some(topic.name.as_bytes()), tag).is_none() {
+                self.continued.entry(topic.name.clone()).or_default().push((tag, symbol));
             }
         }
+    }
+
+    /// The tag that messages give the name of a late topic.
+    fn late_tag(&self, id: Symbol, topic: &Topic) -> u32 {
+        Tag { generation: topic.generation, ..self.tag(id) }.pack()
     }
 
     /// For each topic id that got its name late: the symbol that the topic has since.
@@ -222,8 +256,7 @@ impl Symbols {
     /// The successor of a topic, or the topic itself.
     pub fn united(&self, topic: Symbol) -> Symbol {
         let Some(late) = self.late.get(&topic) else { return topic };
-        let tag = Tag { generation: late.generation, ..self.tag(topic) };
-        self.names.find(Some(late.name.as_bytes()), tag.pack()).map_or(topic, Symbol)
+        self.find(Some(late.name.as_bytes()), self.late_tag(topic, late)).unwrap_or(topic)
     }
 
     fn tag(&self, symbol: Symbol) -> Tag {
