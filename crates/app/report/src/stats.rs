@@ -121,7 +121,8 @@ impl<'p> Printer<'_, 'p> {
             filter.note_on_counted_records().or_else(|| filter.note_on_counted_bytes())
         });
         summary.limits.extend(grouped.limits());
-        let (mut table, total) = grouped.top_rows(self.query.top);
+        let (mut table, total) =
+            grouped.top_rows(self.query.top, matches!(self.format, StatsFormat::Json | StatsFormat::Csv));
         let approximation = grouped.approximation();
         drop(grouped);
 

@@ -16,12 +16,13 @@ mod nest;
 mod part;
 mod reader;
 mod table;
+mod topic;
 
 use std::io;
 
 use kafkascope_document as document;
 use kafkascope_pipeline::{Report, Unit};
-use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
 use kafkascope_query::filter::{Filter, RowBits};
 
 pub use self::columns::{FieldColumns, FieldReader};
@@ -42,6 +43,8 @@ pub struct Grouped<'g, 'p> {
     needs_history: bool,
     counts_forwarded: bool,
     table: Table<'g>,
+    /// The names at the end of the capture.
+    topics: TopicNames,
 }
 
 impl<'g, 'p> Grouped<'g, 'p> {
@@ -51,12 +54,19 @@ impl<'g, 'p> Grouped<'g, 'p> {
             grouping.level == Level::Records || filter.is_some_and(|filter| RowBits::new(filter).needs_offsets());
         let counts_forwarded =
             grouping.has(|dimension| dimension.field.tells_legs_apart()) || filter.is_some_and(Filter::names_legs);
-        Self { grouping, decoding, needs_history, counts_forwarded, table: Table::new(grouping) }
+        Self {
+            grouping,
+            decoding,
+            needs_history,
+            counts_forwarded,
+            table: Table::new(grouping),
+            topics: TopicNames::default(),
+        }
     }
 
-    /// The first `top` rows, and the number of all.
-    pub fn top_rows(&self, top: usize) -> (document::Table, usize) {
-        self.table.top_rows(top)
+    /// The first `top` rows, and the number of all. Programs get a flag for deleted topics, and people a word.
+    pub fn top_rows(&self, top: usize, is_for_programs: bool) -> (document::Table, usize) {
+        self.table.top_rows(top, is_for_programs)
     }
 
     /// Says which counts are approximate, if there were too many values to keep them all.
@@ -83,6 +93,17 @@ impl<'g, 'p> Report<'p> for Grouped<'g, 'p> {
 
     fn merge(&mut self, part: &mut GroupingPart) -> io::Result<()> {
         part.drain(|item, key| self.table.add(item, key));
+        Ok(())
+    }
+
+    fn last_topics(&mut self, topics: TopicNames) {
+        self.topics = topics;
+    }
+
+    fn finish(&mut self) -> io::Result<()> {
+        if self.table.has_topics() {
+            self.table.settle_topics(&self.topics);
+        }
         Ok(())
     }
 }

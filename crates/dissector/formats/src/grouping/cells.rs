@@ -84,6 +84,7 @@ impl Cells {
                 self.zone.write(text, Time::from_nanoseconds(microseconds.saturating_mul(1000)));
             }
             Atom::Text(bytes) => escape(text, bytes.get(..self.limit).unwrap_or(bytes)),
+            Atom::Topic(mention) => text.push_str(&mention.text()),
             Atom::Address(address, Some(port)) => _ = write!(text, "{}", SocketAddr::new(address, port)),
             Atom::Address(address, None) => _ = write!(text, "{address}"),
         }

@@ -9,6 +9,8 @@ use foldhash::quality::FixedState;
 use kafkascope_document::Cell;
 use kafkascope_protocol::datum::Scalar;
 
+use super::topic::Mention;
+
 /// A value of a field.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Atom<'a> {
@@ -24,6 +26,7 @@ pub(super) enum Atom<'a> {
     /// Usually UTF-8.
     Text(&'a [u8]),
     Address(IpAddr, Option<u16>),
+    Topic(Mention<'a>),
 }
 
 pub(super) const NULL: &[u8] = &[0; HEADER];
@@ -83,6 +86,10 @@ impl<'a> Atom<'a> {
                 Some((start, [_, ..])) => put(b'x', start, &FixedState::default().hash_one(text).to_le_bytes()),
                 _ => put(b'x', text, &[]),
             },
+            Self::Topic(mention) => {
+                let (start, rest) = mention.bytes();
+                put(b'o', &start, rest);
+            }
             Self::Address(address, port) => {
                 let port = port.map(u16::to_le_bytes);
                 let port = port.as_ref().map_or(&[][..], |port| port);
@@ -125,6 +132,12 @@ pub(super) fn values(mut key: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
+/// The topic of an encoded [`Atom::Topic`].
+pub(super) fn mention(value: &[u8]) -> Option<Mention<'_>> {
+    let ([b'o', _, _], bytes) = value.split_first_chunk()? else { return None };
+    Mention::from_bytes(bytes)
+}
+
 pub(super) fn cell(value: &[u8]) -> Cell {
     let Some(([tag, _, _], bytes)) = value.split_first_chunk() else { return Cell::Null };
     let number = bytes.try_into().map_or(0, i64::from_le_bytes);
@@ -140,6 +153,7 @@ pub(super) fn cell(value: &[u8]) -> Cell {
         b'd' => Cell::Duration(number),
         b't' => Cell::Time(number),
         b'x' => Cell::text(&text(bytes)),
+        b'o' if let Some(mention) = Mention::from_bytes(bytes) => Cell::text(&mention.text()),
         b'4' if let Some((ip, port)) = bytes.split_first_chunk::<4>() => address((*ip).into(), port),
         b'6' if let Some((ip, port)) = bytes.split_first_chunk::<16>() => address((*ip).into(), port),
         _ => Cell::Null,

@@ -21,6 +21,22 @@ pub(super) struct Totals {
     pub(super) ages: Ages,
 }
 
+impl Totals {
+    /// Adds the totals of other messages. Rows with a topic count no connections.
+    pub(super) fn absorb(&mut self, other: &Self) {
+        self.messages += other.messages;
+        self.errors += other.errors;
+        self.bytes_in += other.bytes_in;
+        self.bytes_out += other.bytes_out;
+        self.records = self.records.saturating_add(other.records);
+        self.lacks_records |= other.lacks_records;
+        self.latencies.absorb(&other.latencies);
+        self.delays.absorb(&other.delays);
+        self.largest = self.largest.max(other.largest);
+        self.ages.absorb(&other.ages);
+    }
+}
+
 /// In nanoseconds.
 #[derive(Debug, Default)]
 pub(super) struct Ages {
@@ -33,9 +49,18 @@ pub(super) struct Ages {
 impl Ages {
     #[inline]
     pub(super) fn add(&mut self, age: i64) {
-        (self.min, self.max) = if self.count == 0 { (age, age) } else { (self.min.min(age), self.max.max(age)) };
-        self.count += 1;
-        self.sum += i128::from(age);
+        self.absorb(&Self { count: 1, sum: age.into(), min: age, max: age });
+    }
+
+    #[inline]
+    fn absorb(&mut self, other: &Self) {
+        if self.count == 0 {
+            (self.min, self.max) = (other.min, other.max);
+        } else if other.count > 0 {
+            (self.min, self.max) = (self.min.min(other.min), self.max.max(other.max));
+        }
+        self.count += other.count;
+        self.sum += other.sum;
     }
 
     fn min(&self) -> Option<i64> {

@@ -8,13 +8,16 @@ use std::cmp::Ordering;
 
 use foldhash::fast::RandomState;
 use indexmap::IndexMap;
+use indexmap::map::Entry;
 use kafkascope_base::bounded::Recent;
 use kafkascope_document::{self as document, Cell, Columns, Counted, Filtering};
 use kafkascope_pipeline::Limit;
+use kafkascope_protocol::dissect::TopicNames;
+use kafkascope_query::filter::Field;
 
 use super::dimension::{Grouping, Level, Origin};
 use super::inheritance::Giver;
-use super::key::{self, NULL};
+use super::key::{self, Atom, NULL};
 use super::measure::{Measure, Totals};
 use super::part::{Head, Item, Load};
 
@@ -54,6 +57,8 @@ struct Row {
     missed: Option<u64>,
     memory: usize,
     last: LastCounted,
+    /// Whether its topic is deleted, if it has one.
+    is_deleted: Option<bool>,
 }
 
 /// A message can have several entries in a row, but it and its records and errors count only once.
@@ -189,6 +194,38 @@ impl<'g> Table<'g> {
         }
     }
 
+    /// Joins the rows that turn out to be about one topic, and notes which topics are deleted. Call it after the last entry.
+    pub(super) fn settle_topics(&mut self, names: &TopicNames) {
+        for (mentioned, mut row) in std::mem::take(&mut self.rows) {
+            let topic = key::values(&mentioned).find_map(key::mention).map(|mention| mention.topic(names));
+            let mut key = Vec::new();
+            for value in key::values(&mentioned) {
+                match &topic {
+                    Some(topic) if key::mention(value).is_some() => Atom::text(&topic.name).write(&mut key),
+                    _ => key.extend_from_slice(value),
+                }
+            }
+            // No column shows these values, but they keep the topics with one name apart.
+            if let Some(topic) = &topic {
+                Atom::Int(topic.generation.into()).write(&mut key);
+                Atom::Flag(topic.is_deleted).write(&mut key);
+            }
+            row.is_deleted = topic.map(|topic| topic.is_deleted);
+            match self.rows.entry(key.into()) {
+                Entry::Vacant(place) => _ = place.insert(row),
+                Entry::Occupied(mut same) => {
+                    let same = same.get_mut();
+                    same.totals.absorb(&row.totals);
+                    same.missed = same.missed.max(row.missed);
+                }
+            }
+        }
+    }
+
+    pub(super) fn has_topics(&self) -> bool {
+        self.grouping.has(|dimension| dimension.field == Field::Topic)
+    }
+
     /// The measure that ranks the rows, unless a dimension does.
     fn ranking(&self) -> Option<Measure> {
         let Grouping { dimensions, measures, sort, level, .. } = self.grouping;
@@ -227,7 +264,7 @@ impl<'g> Table<'g> {
         });
     }
 
-    pub(super) fn top_rows(&self, top: usize) -> (document::Table, usize) {
+    pub(super) fn top_rows(&self, top: usize, is_for_programs: bool) -> (document::Table, usize) {
         let mut ranks: Vec<(Cell, usize)> = self.rows.iter().map(|(key, row)| self.rank(key, row)).zip(0..).collect();
         ranks.sort_unstable_by(largest_first);
         let mut rows: Vec<_> = ranks.into_iter().filter_map(|(_, position)| self.rows.get_index(position)).collect();
@@ -236,10 +273,10 @@ impl<'g> Table<'g> {
             rows.sort_by(|(one, _), (other, _)| time(one).order(&time(other)));
         }
         rows.truncate(top);
-        (self.columns().table("Groups", &rows), self.rows.len())
+        (self.columns(is_for_programs).table("Groups", &rows), self.rows.len())
     }
 
-    fn columns(&self) -> Columns<'_, (&Key, &Row)> {
+    fn columns(&self, is_for_programs: bool) -> Columns<'_, (&Key, &Row)> {
         // A grouping only gets the selected messages, so none of its columns ever needs a mark.
         let mut columns = Columns::<(&Key, &Row)>::new(Counted::Selected, Filtering::default());
         let dimensions = self.grouping.columns().into_iter().take(self.grouping.dimensions.len());
@@ -251,6 +288,11 @@ impl<'g> Table<'g> {
         }
         if self.dropped.is_some() {
             columns.add("approximate", "Approximate", |(_, row)| row.missed.is_some());
+        }
+        if self.has_topics() && is_for_programs {
+            columns.add("deleted", "Note", |(_, row)| row.is_deleted);
+        } else if self.rows.values().any(|row| row.is_deleted == Some(true)) {
+            columns.add("deleted", "Note", |(_, row)| (row.is_deleted == Some(true)).then(|| Cell::text("deleted")));
         }
         columns
     }
@@ -300,7 +342,6 @@ mod tests {
     use kafkascope_protocol::protocol::Catalog;
 
     use super::*;
-    use crate::grouping::key::Atom;
 
     #[test]
     fn finds_frequent_values_among_too_many() {
@@ -322,7 +363,7 @@ mod tests {
             table.add(&Item::Entry(Load::default()), &key);
             assert!(table.rows.len() <= MAX_ROWS);
         }
-        let (top, _) = table.top_rows(2);
+        let (top, _) = table.top_rows(2, true);
         let columns = ["correlation_id", "messages", "approximate"].map(|key| top.column(key).unwrap());
         let rows = [0, 1].map(|row| columns.map(|column| column.cell(row).clone()));
         assert_eq!(rows[0], [Cell::Id(-1), Cell::Int(exact[0]), Cell::Flag(false)]);

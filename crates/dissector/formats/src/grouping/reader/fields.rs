@@ -1,5 +1,7 @@
 //! The values in the fields of a message's body.
 
+use std::sync::Arc;
+
 use kafkascope_protocol::dissect::{Member, Value, Withheld, uuid_text};
 use kafkascope_protocol::protocol::{self, ApiKey, Meaning, Side};
 use kafkascope_query::filter::{Candidate, Field, FieldType, Getter, Reading, Topic, sasl_user, topic_in};
@@ -8,6 +10,7 @@ use kafkascope_query::records::topic_name;
 use super::{OpenPartition, OpenTopic, Reader};
 use crate::grouping::dimension::Origin;
 use crate::grouping::key::Atom;
+use crate::grouping::topic::Mention;
 
 /// The key types of `FindCoordinator`. Version 0 has no type, and only looks up groups.
 const GROUP_KEY: i64 = 0;
@@ -96,11 +99,12 @@ impl<'p> Reader<'_, 'p> {
         if !self.selects && !self.grouping.has(|dimension| dimension.field == Field::Topic) {
             return;
         }
-        let (name, id) = match topic {
+        let (name, id): (Arc<str>, _) = match topic {
             Topic::Name(name) => (String::from_utf8_lossy(name).into(), None),
             Topic::Id(id) => (topic_name(self.message.topics, id), Some(id)),
         };
-        self.set(&Field::Topic, Atom::text(&name));
+        let mention = if self.grouping.lists { None } else { Mention::new(self.message, topic, &name) };
+        self.set(&Field::Topic, mention.map_or(Atom::text(&name), Atom::Topic));
         self.topic = self.selects.then_some(OpenTopic { depth: self.nest.depth(), name, id });
     }
 
