@@ -28,7 +28,7 @@ use kafkascope_query::filter::{Filter, Matcher, Source};
 use kafkascope_query::zone::Zone;
 use kafkascope_report::findings::Only;
 use kafkascope_report::inferred_topics;
-use kafkascope_traffic::capture::{Captures, Damage, Reread, Rewindable, Spool};
+use kafkascope_traffic::capture::{Captures, Damage, Reread};
 use kafkascope_traffic::conversation::{self, Options};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::MAX_AHEAD;
@@ -37,12 +37,15 @@ pub use self::exchange::{Violations, check_exchange};
 pub use self::findings::{Finding, Report, Severity};
 use self::items::{Item, Items};
 pub use self::records::{Record, Records, Role};
-use super::capture::{STREAM_NAME, topic_names};
+use super::capture::topic_names;
 use super::{Capture, CapturedMessage, Error, RecordSchemas, SCHEMAS};
 
 impl Capture {
     /// Selects messages and records with a filter, as `kafkascope --filter` does. Several filters must all match.
     /// Times without an offset are in UTC.
+    ///
+    /// A capture [from a reader](Capture::from_reader) may name a topic after its first messages. Then [`Capture::missing`] and
+    /// [`Records::missing`] count those that a filter on topics couldn't judge. [`Capture::analyze`] makes a temporary copy instead.
     ///
     /// ```
     /// let capture = kafkascope::Capture::open("captures/tour.pcapng")?;
@@ -111,22 +114,12 @@ impl Capture {
     /// If messages were read already. Damage isn't an error: see [`Report::is_damaged`].
     pub fn analyze(mut self) -> Result<Report, Error> {
         self.check_unread()?;
-        let copied = self.copy_stream()?;
-        Report::new(Question { early_damage: copied, ..self.take_question() }, &Only::default())
-    }
-
-    /// Replaces a stream with a temporary copy if the filter asks for topics, which any later message may name. Returns the
-    /// errors of that. Without a folder for temporary files, the report says what the filter has missed.
-    fn copy_stream(&mut self) -> Result<Vec<Damage>, Error> {
-        if !self.filter.as_ref().is_some_and(Filter::asks_for_topics) || Spool::new().is_err() {
-            return Ok(Vec::new());
+        let mut question = self.take_question();
+        // Any later message of a stream may name a topic that the filter asks for.
+        if question.filter.as_ref().is_some_and(Filter::asks_for_topics) {
+            (question.captures, question.early_damage) = question.captures.into_copies(Reread::No)?;
         }
-        let Some(stream) = self.stream.take().and_then(Rewindable::rewind) else { return Ok(Vec::new()) };
-        let mut captures = Captures::new();
-        captures.add_stream(STREAM_NAME, stream, Reread::Yes)?;
-        let (copies, errors) = captures.into_copies()?;
-        self.reading.captures = copies;
-        Ok(errors)
+        Report::new(question, &Only::default())
     }
 
     /// The next message that matches the filter.
@@ -147,7 +140,6 @@ impl Capture {
 
     fn take_question(&mut self) -> Question {
         self.has_started = true;
-        self.forget_start();
         Question {
             captures: std::mem::replace(&mut self.reading.captures, Captures::new()),
             options: Options::default(),

@@ -10,7 +10,7 @@ use std::time::Duration;
 use kafkascope_base::threads::Refused;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Cut, MessageLayout, TopicNames};
-use kafkascope_traffic::capture::{Captures, Reread, Rewindable};
+use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation::{self, MessageKind, MessageReader, MessageSink, Options};
 use kafkascope_traffic::losses::{Loss, Totals};
 use kafkascope_traffic::reading::{PacketSink, Reading, Step};
@@ -18,9 +18,6 @@ use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources;
 
 use super::{Error, Message, RecordSchemas, SCHEMAS};
-
-/// What errors call the source of [`Capture::from_reader`].
-pub(super) const STREAM_NAME: &str = "capture";
 
 /// A capture file, read as an iterator over its Kafka messages.
 ///
@@ -42,8 +39,6 @@ pub struct Capture {
     /// TLS secrets, until they are passed on before the first packet.
     pub(super) keys: Option<KeyLog>,
     pub(super) schemas: Option<RecordSchemas>,
-    /// The source of [`Capture::from_reader`], until it is known whether a report needs a copy of it.
-    pub(super) stream: Option<Rewindable>,
     pub(super) has_started: bool,
     is_finished: bool,
     /// The number of damaged parts so far.
@@ -122,9 +117,8 @@ impl Capture {
     /// If it can't be read or isn't a capture.
     pub fn from_reader(reader: impl Read + Send + 'static) -> Result<Self, Error> {
         let mut packets = Captures::new();
-        let stream = Rewindable::new(Box::new(reader));
-        packets.add_stream(STREAM_NAME, stream.clone(), Reread::No)?;
-        Ok(Self { stream: Some(stream), ..Self::new(packets) })
+        packets.add_stream("capture", reader, Reread::No)?;
+        Ok(Self::new(packets))
     }
 
     fn new(packets: Captures) -> Self {
@@ -134,7 +128,6 @@ impl Capture {
             reading,
             keys: Some(KeyLog::default()),
             schemas: None,
-            stream: None,
             has_started: false,
             is_finished: false,
             input_errors: 0,
@@ -209,16 +202,10 @@ impl Capture {
         })
     }
 
-    /// Stops keeping the bytes of a stream.
-    pub(super) fn forget_start(&mut self) {
-        drop(self.stream.take().map(Rewindable::rewind));
-    }
-
     /// Processes the next packet, or the buffered data after the last one.
     fn advance(&mut self) -> Result<(), Error> {
         if let Some(keys) = self.keys.take() {
             if !std::mem::replace(&mut self.has_started, true) {
-                self.forget_start();
                 let topics = topic_names(&self.reading.captures, &keys, topic_sources::MAX_AHEAD);
                 self.reading.messages.use_topics(&topics);
             }

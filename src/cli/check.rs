@@ -54,7 +54,12 @@ pub(super) fn run(arguments: &CheckArgs, context: &Context) -> anyhow::Result<En
         verdict: Cell::new(None),
     };
     let outcome = reading::read_as(
-        FormatTraits { is_whole: is_page, rereads: is_page, notes_inferences: true, ..FormatTraits::report() },
+        FormatTraits {
+            is_whole: is_page,
+            rereads: is_page,
+            notes_inferences: arguments.format == CheckFormat::Text || is_page,
+            ..FormatTraits::report()
+        },
         &|input, options, out| findings::write(input, &check, options, out),
         context,
     );

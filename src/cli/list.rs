@@ -55,9 +55,6 @@ fn lines(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
     if arguments.exchanges && !arguments.fields.is_empty() {
         bail!("the fields of exchanges are a table; add --format csv or --format ndjson");
     }
-    if arguments.events {
-        return reading::read_as(FormatTraits::report(), &arguments.format().write, context);
-    }
     let Some(columns) = filter::columns(&arguments.fields, context)? else {
         return reading::read(arguments.format(), context);
     };

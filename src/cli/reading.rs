@@ -1,7 +1,7 @@
 //! Reads captures and writes their messages: `list`, `show`, `export`, and `live` without the terminal UI.
 
 use std::io::{self, Write as _};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -16,7 +16,7 @@ use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::values::Patience;
 use kafkascope_query::filter::{Filter, Matcher, Source};
 use kafkascope_report::inferred_topics;
-use kafkascope_traffic::capture::{Captures, InputDescription, Reread, Spool};
+use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::{conversation, topic_sources};
 
@@ -66,6 +66,10 @@ impl FormatTraits {
         Self { is_report: true, ..Self::default() }
     }
 
+    fn reread(self) -> Reread {
+        if self.rereads { Reread::Yes } else { Reread::No }
+    }
+
     /// The traits of `list`, `show` and `records`.
     pub(super) fn browsed() -> Self {
         Self { is_browsed: true, ..Self::default() }
@@ -80,7 +84,7 @@ pub(super) fn read(format: &Format, context: &Context) -> anyhow::Result<End> {
 /// Like [`read`], for a format that depends on arguments.
 pub(super) fn read_as(traits: FormatTraits, format: Write<'_>, context: &Context) -> anyhow::Result<End> {
     let keys = prepare(traits, context)?;
-    let captures = context.input.open(reread(traits, &context.input.files, context), interruption::stop())?;
+    let captures = context.input.open(traits.reread(), interruption::stop())?;
     interruption::listen(captures.description(), context.input.follow)?;
     write(captures, keys, traits, format, context)
 }
@@ -98,15 +102,8 @@ pub(super) fn collect(
     filter_for(traits, context)?;
     let keys = context.input.keys_for(&files)?;
     context.input.given_topics(&keys)?;
-    let captures = context.input.open_only(&files, reread(traits, &files, context), interruption::stop())?;
+    let captures = context.input.open_only(&files, traits.reread(), interruption::stop())?;
     process(captures, keys, traits, numbers, keep, Some(name), context)
-}
-
-/// Whether the packets of these files have to be kept. Without a folder for temporary files, a pipe stays a stream.
-fn reread(traits: FormatTraits, files: &[PathBuf], context: &Context) -> Reread {
-    let has_pipe = || !InputDescription::before_opening(files, context.input.follow).can_be_read_again;
-    let is_copied = waits_for_names(traits, context) && has_pipe() && Spool::new().is_ok();
-    if traits.rereads || is_copied { Reread::Yes } else { Reread::No }
 }
 
 /// Whether a command reads a pipe to its end first, because any later message may name a topic that the filter asks for.
@@ -116,7 +113,6 @@ fn waits_for_names(traits: FormatTraits, context: &Context) -> bool {
     (traits.is_report || traits.is_whole)
         && input.filter.as_ref().is_some_and(Filter::asks_for_topics)
         && input.count.is_none()
-        && !input.follow
 }
 
 /// Reports an unsuitable filter, and unreadable key logs and names of topics, before waiting for packets.
@@ -162,9 +158,11 @@ fn process(
     }
     let mut writer = if collected.is_none() { Some(output.open()?) } else { None };
     let mut early_damage = Vec::new();
-    if waits_for_names(traits, context) && captures.can_become_copies() {
-        (captures, early_damage) = captures.into_copies()?;
-        interruption::end_of_input();
+    if waits_for_names(traits, context) {
+        (captures, early_damage) = captures.into_copies(traits.reread())?;
+        if captures.description().can_look_ahead() {
+            interruption::end_of_input();
+        }
     }
     // All that is read only once is printed like a stream, so that the output doesn't depend on its timing.
     let grows = !captures.description().can_look_ahead();
@@ -241,7 +239,7 @@ fn process(
         input.report_values();
     }
     if !traits.notes_inferences {
-        input.report_inferences(&topics);
+        input.report_inferences(&summary.topics);
     }
     input.report_topics(&topics, has_hint);
     // This comes after the counts of keys and values, which its trials would raise.

@@ -18,7 +18,11 @@ pub(super) fn run(arguments: &StatsArgs, context: &Context) -> anyhow::Result<En
     let query = Query::new(by, interval, sort.as_deref(), top.map(usize::from), context.input.catalog);
     let query = query.map_err(anyhow::Error::msg)?;
     reading::read_as(
-        FormatTraits { counts_records: query.counts_records(), notes_inferences: true, ..FormatTraits::report() },
+        FormatTraits {
+            counts_records: query.counts_records(),
+            notes_inferences: !query.groups_by_fields() && matches!(format, StatsFormat::Text | StatsFormat::Markdown),
+            ..FormatTraits::report()
+        },
         &|input, options, out| stats::write(input, &query, format, options, out),
         context,
     )

@@ -73,7 +73,7 @@ pub(super) fn text(summary: &Summary, has_keys: bool) -> Option<String> {
     // Other counts would mislead if only a part of the capture was read.
     let mut notes = if summary.stopped_early { faults } else { all_notes(summary, has_keys, faults) };
     notes.extend(summary.omissions.note_on_records());
-    notes.extend(summary.missed.note().map(|note| format!("the result is partial: {note}")));
+    notes.extend(summary.missed.note());
     notes.extend(merging_notes(summary));
     let unsearched = "malformed message(s) not searched for a repair (`show -m` searches any one)";
     notes.extend(counted(&[("", summary.unsearched, unsearched)]));

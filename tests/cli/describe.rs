@@ -199,7 +199,7 @@ fn fetches_of_unknown_groups_with_one_client_id_are_not_called_unique() {
 }
 
 #[test]
-fn an_inferred_name_is_marked_and_not_exported() {
+fn an_inferred_name_is_marked_and_only_exported_for_a_filter_on_topics() {
     let name = "fetch-by-id";
     let text = words_for(&["describe", "--topic", "reviews"], name);
     assert!(
@@ -214,7 +214,7 @@ fn an_inferred_name_is_marked_and_not_exported() {
             words_for(command, name).contains(&format!("Inferred from fetches and commits: topic {id} is reviews"))
         );
     }
-    let fetches = output_for(&["export", "-f", &format!("topic in {{reviews, {id}}} api=Fetch type=request")], name);
+    let fetches = output_for(&["export", "-f", "api=Fetch type=request"], name);
     assert!(fetches.contains(id) && !fetches.contains("reviews"));
 }
 

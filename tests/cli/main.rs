@@ -128,6 +128,7 @@ mod summary;
 mod tables;
 #[cfg(unix)]
 mod terminals;
+mod topic_filters;
 mod topic_histories;
 mod topic_laws;
 mod topics;

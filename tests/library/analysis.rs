@@ -140,6 +140,33 @@ fn damage_is_reported() {
     assert!(cut().analyze().unwrap().is_damaged);
 }
 
+/// A consumer fetches 87 records by id, and commits for `reviews`.
+#[test]
+fn a_filter_on_a_topic_finds_its_inferred_name() {
+    let path = kafkascope_testing::capture_path("fetch-by-id");
+    let from_file = || Capture::open(&path).unwrap().with_filter("topic=reviews").unwrap();
+    let bytes = std::fs::read(&path).unwrap();
+    let from_reader =
+        || Capture::from_reader(Cursor::new(bytes.clone())).unwrap().with_filter("topic=reviews").unwrap();
+
+    let found = records(from_file());
+    assert_eq!(found.len(), 87);
+    assert!(found.iter().all(|it| it.topic_inferred && it.topic_id.as_deref() == Some("hsc-rcUFQMifJXXwXbEwqQ")));
+    let marked = messages(from_file()).into_iter().filter(|message| message.topic_inferred);
+    assert_eq!(
+        marked.filter_map(|it| it.decoded.api().map(str::to_owned)).collect::<HashSet<_>>(),
+        ["Fetch".into()].into()
+    );
+
+    let mut streamed = from_reader().records().unwrap();
+    assert_eq!(streamed.by_ref().count(), 0);
+    assert!(streamed.missing().unwrap().iter().any(|note| note.contains("couldn't judge 87 messages")));
+    assert_eq!(
+        from_reader().analyze().unwrap().description["flows"],
+        from_file().analyze().unwrap().description["flows"]
+    );
+}
+
 #[test]
 fn wrong_and_missing_records_are_marked() {
     let mut bytes = std::fs::read(project_path("captures/44-java-none.pcap")).unwrap();

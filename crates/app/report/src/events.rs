@@ -102,6 +102,7 @@ fn write<'p>(input: Input<'_, 'p>, options: &FormatOptions<'p>, out: &mut dyn Wr
     let mut analysis = Analysis::of_input(&input, options.decoding, Needs::FINDINGS);
     let mut summary = pipeline::run_relayed(input, &mut analysis)?;
     summary.limits.extend(analysis.limits());
+    summary.topics = analysis.models().names.topics().clone();
     view(&Update::of(&Window::new(analysis, None), &summary, true), out)?;
     Ok(summary)
 }

@@ -89,7 +89,6 @@ pub use process::{Process, is_process_stamp, is_wrong_stamp};
 pub use processes::Processes;
 pub(crate) use quotes::quoted_segment;
 pub use reader::CaptureReader;
-pub use rewindable::Rewindable;
 pub use rewriting::{DataKind, DatagramKey, IpFragment, PacketLayout};
 pub use segment::{Segment, SkipReason};
 pub use segments::{Segments, segment};

@@ -89,7 +89,7 @@ impl<'q, 'p> Collector<'q, 'p> {
     pub(super) fn count_late_names(&mut self, counter: Option<LateNameCounter<'p>>) {
         self.late_names = counter;
         if let Some(counter) = &mut self.late_names {
-            counter.select(self.demands.unit);
+            counter.select(self.demands.unit, self.demands.bits);
         }
     }
 

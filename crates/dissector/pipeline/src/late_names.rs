@@ -12,7 +12,7 @@ use kafkascope_protocol::dissect::{Inference, Inferences, TopicId, TopicNames};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::select::TopicIdReader;
 use kafkascope_query::exchange::has_acks_0;
-use kafkascope_query::filter::{ConditionSet, Conditions, Matcher, Source};
+use kafkascope_query::filter::{ConditionSet, Conditions, Matcher, RowBits};
 use kafkascope_traffic::conversation::{Event, Message};
 
 use super::Unit;
@@ -53,7 +53,7 @@ impl Missed {
         };
         let messages = counted(self.messages, "message", "messages");
         let known = if self.is_inferred { "could be inferred" } else { "was known" };
-        Some(format!("{messages} went by before the name of {topics} {known}"))
+        Some(format!("the filter couldn't judge {messages} that went by before the name of {topics} {known}"))
     }
 }
 
@@ -63,6 +63,7 @@ pub struct LateNameCounter<'p> {
     on_topics: ConditionSet,
     inferrer: Box<dyn TopicInferrer<'p> + 'p>,
     unit: Unit,
+    bits: RowBits,
     reader: TopicIdReader<'p>,
     /// The unnamed ids of the requests whose responses inherit their topics.
     requests: HashMap<u64, Vec<TopicId>>,
@@ -84,6 +85,7 @@ impl<'p> LateNameCounter<'p> {
             matcher,
             inferrer,
             unit: Unit::Messages,
+            bits: RowBits::default(),
             reader: TopicIdReader::default(),
             requests: HashMap::default(),
             counts: HashMap::default(),
@@ -91,8 +93,9 @@ impl<'p> LateNameCounter<'p> {
     }
 
     /// Says what the filter selects.
-    pub(super) fn select(&mut self, unit: Unit) {
+    pub(super) fn select(&mut self, unit: Unit, bits: RowBits) {
         self.unit = unit;
+        self.bits = bits;
         if unit == Unit::Records {
             self.reader = TopicIdReader::of_records();
         }
@@ -150,12 +153,15 @@ impl<'p> LateNameCounter<'p> {
         let conditions = match known {
             // The other half of an exchange may meet the rest.
             None => self.matcher.envelope(message).only(self.matcher.filter().shared_conditions()) | unmet,
-            Some(known) if matches!(self.unit, Unit::Messages | Unit::MessagesAndRequests) => {
+            Some(known) => {
                 let rest = self.matcher.filter().select(|_| true).without(known.evaluated);
-                known | self.matcher.evaluate_quickly(message, rest)
+                let all = known | self.matcher.evaluate_quickly(message, rest);
+                match self.unit {
+                    Unit::Messages | Unit::MessagesAndRequests => all,
+                    // Rows of other topics may match, and say nothing about the rows of these.
+                    _ => self.bits.loosen(all).without(self.on_topics) | unmet,
+                }
             }
-            // Rows of other topics may match, and say nothing about the rows of these.
-            Some(known) => known.only(self.matcher.filter().conditions_from(Source::Envelope)) | unmet,
         };
         let is_decided = self.matcher.filter().evaluate(conditions.without(self.on_topics)).is_some();
         if is_decided { None } else { Some(conditions) }

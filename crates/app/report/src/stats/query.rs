@@ -50,6 +50,11 @@ impl Query {
         matches!(&self.rows, Rows::Grouping(grouping) if grouping.counts_records())
     }
 
+    /// Whether its rows come from fields of messages instead of the models.
+    pub fn groups_by_fields(&self) -> bool {
+        matches!(self.rows, Rows::Grouping(_))
+    }
+
     /// A name of both a table and a field means the table, unless only the field has the column to sort by.
     /// `interval` is in nanoseconds.
     pub fn new(

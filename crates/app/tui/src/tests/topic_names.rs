@@ -84,3 +84,26 @@ fn names_of_a_broker_apply_to_quiet_live_traffic_and_stay() {
         assert_eq!(ui.app.index().len(), read(catalog(), &production()).len());
     });
 }
+
+/// A consumer fetches by id, and commits for `reviews`.
+fn fetch_by_id() -> PathBuf {
+    kafkascope_testing::capture_path("fetch-by-id")
+}
+
+#[test]
+fn a_filter_finds_and_marks_a_topic_whose_name_is_inferred() {
+    let mut ui = start_ui(&options(), &fetch_by_id(), (240, 40));
+    ui.press("f \"topic=reviews Fetch\" enter");
+    assert!(ui.app.list().len() > 0);
+    ui.assert_shown(&["reviews[", "topic name inferred", "hsc-rcUFQMifJXXwXbEwqQ is reviews"]);
+}
+
+#[test]
+fn a_filter_on_live_traffic_finds_it_too() {
+    with_live_ui(&options(), (&fetch_by_id(), 5), (240, 40), |ui, traffic| {
+        ui.press("f \"topic=reviews Fetch\" enter");
+        drop(traffic);
+        ui.wait_for(|ui| ui.app.index().status().finished && ui.app.list().len() > 0);
+        ui.assert_shown(&["topic name inferred"]);
+    });
+}

@@ -22,6 +22,7 @@ use super::copies::Copies;
 use super::file::{CaptureFile, Descriptors, Lost};
 use super::pipe::{self, Pipe};
 use super::preview::Previewable;
+use super::rewindable::Rewindable;
 use super::source::{FileReader, Source, Spool, Spooled};
 use super::{CaptureError, CaptureReader, InputDescription, Location, Names, Packet, Poll};
 use crate::decisions::DecisionLog;
@@ -389,12 +390,14 @@ impl Captures {
         if let Some(filter) = &self.pipe_filter {
             reader = filter.apply(reader);
         }
-        self.add_once(name, reader, reread)?;
+        let start = Rewindable::new(reader);
+        self.add_once(name, Box::new(start.clone()), reread)?;
         if let Some(pace) = arrival.pace() {
             pace.start();
         }
         if let Some(input) = self.inputs.last_mut() {
             input.arrival = arrival;
+            input.start = Some(start);
         }
         Ok(())
     }
@@ -441,6 +444,9 @@ impl Captures {
 
     #[cold]
     fn align(&mut self) -> Order {
+        for start in self.inputs.iter_mut().filter_map(|input| input.start.take()) {
+            start.forget();
+        }
         if let [input] = self.inputs.as_mut_slice() {
             input.reader.input().forgo_preview();
             return Order::Single;

@@ -139,11 +139,10 @@ impl<'p> TopicLearner<'p> {
         if key == ApiKey::PRODUCE && self.batches.awaits_offsets() {
             self.batches.acknowledge(names, lesson, &partitions(picker, lesson));
         }
-        if key == CREATE_TOPICS && self.dry_runs.includes(lesson) {
-            return;
-        }
+        let is_dry_run = key == CREATE_TOPICS && self.dry_runs.includes(lesson);
         if plan.has_topic_ids() && (!is_response || self.is_new(plan, names, lesson)) {
             let evidence = match (key, is_response) {
+                _ if is_dry_run => Evidence::Stored,
                 (ApiKey::METADATA | DESCRIBE_TOPIC_PARTITIONS, true) => Evidence::Broker(time, lesson.broker),
                 (CREATE_TOPICS | DELETE_TOPICS, true) | (UPDATE_METADATA, false) => Evidence::Controller(time),
                 _ => Evidence::Stored,
@@ -154,7 +153,7 @@ impl<'p> TopicLearner<'p> {
                 self.ids.read(layout, frame).iter().for_each(|id| names.see(*id, time));
             }
         }
-        if is_response {
+        if is_response && !is_dry_run {
             lifetimes::learn(names, key, plan, lesson);
         }
     }

@@ -142,6 +142,9 @@ pub fn write<'p>(
     let mut page = report.page;
     if page.count() > 0 || summary.unavailable.is_none() {
         subject.selection.iter().chain(&summary.unavailable).for_each(|note| page.note(note));
+        if let Some(note) = summary.topics.inference_note() {
+            page.note(&note);
+        }
         let missing = summary.missing();
         // After an early stop, the counts would be wrong.
         if !summary.stopped_early {

@@ -1,40 +1,61 @@
 //! Turns pipes into files, for reports whose filter has to know the whole capture before its first message.
 
-use super::{Captures, Damage, OpenError, Reread, cannot_open};
+use std::io;
+
+use super::input::Input;
+use super::{Captures, Damage, OpenError, Reread, cannot_spool};
 use crate::capture::CaptureError;
 use crate::capture::arrival::Arrival;
+use crate::capture::rewindable::Rewindable;
 
 impl Captures {
-    /// Whether [`Captures::into_copies`] can work, and is needed for reading ahead.
-    pub fn can_become_copies(&self) -> bool {
-        !self.description().can_be_read_again && self.inputs.iter().all(|input| input.source.file().is_ok())
-    }
-
-    /// Reads captures that were opened with [`Reread::Yes`] to their end, and returns their copies, which can be read ahead.
-    /// Also returns the errors that the copies won't repeat, such as a full disk. A copy ends at its error.
+    /// Reads the pipes among unread captures to their end, and replaces them with temporary copies, which can be read ahead.
+    /// If the disk can't take them, they stay pipes, and start over. Live captures stay as they are.
+    ///
+    /// Also returns the errors that the copies can't repeat, such as damaged compression. A copy ends at its error.
     ///
     /// # Errors
-    /// If a copy can't be opened.
-    pub fn into_copies(mut self) -> Result<(Self, Vec<Damage>), OpenError> {
+    /// If a capture can't be opened again.
+    pub fn into_copies(mut self, reread: Reread) -> Result<(Self, Vec<Damage>), OpenError> {
+        if self.must_keep_up() || self.inputs.iter().all(|input| input.start.is_none()) {
+            return Ok((self, Vec::new()));
+        }
+        let starts: Vec<Option<Rewindable>> = self.inputs.iter_mut().map(|input| input.start.take()).collect();
+        let is_full = || starts.iter().flatten().any(Rewindable::is_full);
+        starts.iter().flatten().for_each(Rewindable::start_copy);
+
+        // Reading packets instead of bytes lets no pipe wait for the end of another.
         let mut errors = Vec::new();
-        loop {
+        while !is_full() {
             match self.next() {
-                Ok(Some(_)) => {}
                 Ok(None) => break,
                 Err(damage @ Damage { error: CaptureError::Io { .. }, .. }) => errors.push(damage),
-                Err(_) => {}
+                Ok(Some(_)) | Err(_) => {}
             }
         }
+
+        let is_complete = !is_full();
         let mut copies = Self { stopped_before_header: self.stopped_before_header, log: self.log, ..Self::new() };
-        for input in self.inputs {
-            let name = input.source.name();
-            copies.add_regular(name, input.source.file().map_err(cannot_open(name))?, Reread::Yes)?;
-            if input.file.is_some() {
-                // The file itself is read again.
+        for (input, start) in self.inputs.into_iter().zip(starts) {
+            let Input { source, file, arrival, .. } = input;
+            let name = source.name();
+            let lost = || cannot_spool(name)(io::ErrorKind::NotSeekable.into());
+            let Some(start) = start else {
+                // A file has its errors again.
                 errors.retain(|damage| damage.name != name);
-            } else if let Some(copy) = copies.inputs.last_mut() {
+                copies.add_regular(name, file.ok_or_else(lost)?, reread)?;
+                continue;
+            };
+            let arrival = if is_complete {
+                copies.add_regular(name, start.copy().ok_or_else(lost)?, reread)?;
                 let has_failed = errors.iter().any(|damage| damage.name == name);
-                copy.arrival = Arrival::Copied { is_interrupted: input.arrival.is_interrupted(), has_failed };
+                Arrival::Copied { is_interrupted: arrival.is_interrupted(), has_failed }
+            } else {
+                copies.add_once(name, start.rewind().ok_or_else(lost)?, reread)?;
+                arrival
+            };
+            if let Some(copy) = copies.inputs.last_mut() {
+                copy.arrival = arrival;
             }
         }
         Ok((copies, errors))

@@ -18,6 +18,7 @@ use crate::capture::container::{Filling, Input as BoxedReader, unpacked};
 use crate::capture::copies::Copying;
 use crate::capture::file::CaptureFile;
 use crate::capture::preview::{Preview, Previewable};
+use crate::capture::rewindable::Rewindable;
 use crate::capture::source::{FileReader, Source};
 use crate::capture::waiting::{Arrived, Waitable};
 use crate::capture::{CaptureError, CaptureReader, InputDescription, Packet};
@@ -30,6 +31,8 @@ pub(super) struct Input {
     pub(super) source: Source,
     /// The regular file that it is in, possibly compressed.
     pub(super) file: Option<Arc<CaptureFile>>,
+    /// The bytes of a pipe, until its first packet is read. See [`Captures::into_copies`](super::Captures::into_copies).
+    pub(super) start: Option<Rewindable>,
     /// If set, the capture may grow until this is true.
     stop_following: Option<Arc<AtomicBool>>,
     stage: Stage,
@@ -60,8 +63,17 @@ impl Input {
     ) -> Self {
         let arrival = if stop_following.is_some() { Arrival::FollowedFile } else { Arrival::File };
         let alignment = Alignment::default();
-        let mut input =
-            Self { reader, alignment, arrival, source, file, stop_following, stage: Stage::Probing, last_number: 0 };
+        let mut input = Self {
+            reader,
+            alignment,
+            arrival,
+            source,
+            file,
+            start: None,
+            stop_following,
+            stage: Stage::Probing,
+            last_number: 0,
+        };
         if input.file.is_some() {
             input.suspend(Stage::Added);
         }

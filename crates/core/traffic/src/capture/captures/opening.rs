@@ -12,7 +12,8 @@ use super::{
 };
 use crate::capture::arrival::Arrival;
 use crate::capture::pipe::{self, Pipe};
-use crate::capture::{BuiltInCapture, CaptureError, Flow, InputDescription, Rewindable, expand_folders};
+use crate::capture::rewindable::Rewindable;
+use crate::capture::{BuiltInCapture, CaptureError, Flow, InputDescription, expand_folders};
 use crate::decisions::DecisionLog;
 
 /// How [`open_input`] reads.
@@ -159,10 +160,16 @@ impl Captures {
         reread: Reread,
     ) -> Result<Addition, OpenError> {
         let input = Rewindable::new(reader);
-        let added = self.add_arriving(name, Box::new(input.clone()), arrival, reread);
-        match (added, input.rewind()) {
-            (Err(refusal @ OpenError::Capture { .. }), Some(bytes)) => Ok(Addition::Refused(refusal, bytes)),
-            (added, _) => added.map(|()| Addition::Accepted),
+        match self.add_arriving(name, Box::new(input.clone()), arrival, reread) {
+            Ok(()) => {
+                input.forget();
+                Ok(Addition::Accepted)
+            }
+            Err(refusal @ OpenError::Capture { .. }) => match input.rewind() {
+                Some(bytes) => Ok(Addition::Refused(refusal, bytes)),
+                None => Err(refusal),
+            },
+            Err(error) => Err(error),
         }
     }
 }
