@@ -74,6 +74,21 @@ fn a_stream_counts_the_messages_of_an_inferred_name() {
     assert_eq!(output.status.code(), PARTIAL);
 }
 
+/// The consumer commits by name, and only the end of the capture allows inferring the id.
+#[test]
+fn a_stream_counts_the_messages_with_the_name_of_an_id_in_its_filter() {
+    let path = capture_path("fetch-by-id");
+    let arguments = ["list", "--fields", "index", "-f", "topic=hsc-rcUFQMifJXXwXbEwqQ OffsetCommit request"];
+    let commits = kafkascope(&arguments).arg(&path).output().unwrap().stdout;
+    let note = format!(
+        "couldn't judge {} messages that went by before the id of",
+        commits.split(|it| *it == b'\n').count() - 1
+    );
+    let output = piped(&arguments, &read(&path));
+    assert!(notes(&output).contains(&note), "{note}: {}", notes(&output));
+    assert_eq!(output.status.code(), PARTIAL);
+}
+
 const STATS: [&str; 7] = ["stats", "--by", "topic", "--format", "json", "-f", "topic=orders"];
 
 fn records_produced(output: &Output) -> Value {

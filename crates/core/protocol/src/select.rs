@@ -6,9 +6,9 @@
 mod path;
 mod plan_map;
 mod selection;
-mod topic_ids;
+mod topics;
 
 pub use path::FieldPath;
 pub use plan_map::PlanMap;
 pub use selection::{FieldConsumer, FieldValue, ScopeId, Selection, Selector};
-pub use topic_ids::TopicIdReader;
+pub use topics::{TopicIdReader, TopicKey, TopicReader};

@@ -69,6 +69,11 @@ impl Filter {
         self.conditions.iter().flat_map(Condition::topic_ids)
     }
 
+    /// The conditions that give a topic by this id.
+    pub fn conditions_with_id(&self, id: TopicId) -> ConditionSet {
+        self.select(|condition| condition.topic_ids().any(|own| own == id))
+    }
+
     /// The conditions that a message may only meet once a topic id has its name.
     pub fn conditions_on_topics(&self) -> ConditionSet {
         self.select(|condition| match condition.field.own() {
