@@ -39,7 +39,7 @@ use self::violations::Known;
 pub use self::violations::{
     Conformance, Expiry, First, Harm, Malformed, Rule, Sender, Violation, Violations, violation_layouts,
 };
-use crate::observation::{Distinct, Field, Needs, Observation, Symbols};
+use crate::observation::{Distinct, Field, Needs, Observation, Symbol, Symbols};
 
 /// What is known so far.
 #[derive(Debug, Default)]
@@ -56,12 +56,24 @@ pub struct Models {
     pub timeline: Timeline,
     /// The texts of the symbols in all models.
     pub names: Symbols,
+    /// The time of the latest message. Unlike the coverage, it is known whichever models are needed.
+    end: Time,
 }
 
 impl Models {
     /// The topics that are written, read or committed.
     pub fn topics(&self) -> Distinct {
         Distinct::of_topics(&self.names, self.partitions.topics.rows().map(|(topic, _)| *topic))
+    }
+
+    /// Whether a topic doesn't exist any more when the messages of the models end, so that nothing in it waits to be read.
+    /// A filter may select a range of time before its deletion.
+    pub fn is_gone(&self, topic: Symbol) -> bool {
+        if self.coverage.has_range() {
+            self.names.was_deleted_by(topic, self.end)
+        } else {
+            self.names.is_deleted(topic)
+        }
     }
 
     /// The connections to brokers, in the order in which they were opened.
@@ -85,6 +97,7 @@ impl Models {
     /// `frame` has the bytes of a Produce request, which are kept for recognizing retries.
     fn message(&mut self, message: &Observation<'_>, frame: Box<[u8]>, needs: Needs) {
         self.names.add_cluster(message.cluster);
+        self.end = self.end.max(message.time);
         if needs.connections {
             self.coverage.message(message, &self.connections);
             self.connections.message(message);
@@ -127,7 +140,7 @@ impl Models {
             self.partitions.client_request(request);
             self.producers.request(request, &self.coverage);
             if request.key == Some(ApiKey::PRODUCE) {
-                let new_batches = self.partitions.writes.request(request, frame, &self.coverage);
+                let new_batches = self.partitions.writes.request(request, frame, &self.coverage, &mut self.names);
                 self.clients.send(request, new_batches);
             }
         }
@@ -157,7 +170,7 @@ impl Models {
             && let Some(last) = exchange.response().or(exchange.request())
         {
             for ending in endings(exchange) {
-                self.partitions.end_transaction(ending);
+                self.partitions.end_transaction(ending, &self.names);
                 self.producers.end_transaction(ending, last, &mut self.timeline);
             }
         }
@@ -182,7 +195,7 @@ impl Models {
             self.group_response(request, response, needs);
         }
         if needs.partitions {
-            self.partitions.response(request, response, needs);
+            self.partitions.response(request, response, &self.names, needs);
         }
         if needs.leaders
             && let Some(request) = request

@@ -11,6 +11,7 @@ mod event_type;
 mod fields;
 mod leaders;
 mod misfit;
+mod namesakes;
 mod outline;
 mod reader;
 mod refused;

@@ -68,7 +68,7 @@ use super::clients::{Activity, Served};
 use super::common::{Offset, Tally};
 use super::coverage::Coverage;
 use super::producers::Ending;
-use crate::observation::{Batch, Field, Instance, Needs, Observation, Place, Row, Symbol};
+use crate::observation::{Batch, Field, Instance, Needs, Observation, Place, Row, Symbol, Symbols};
 
 /// `acks=all` in a Produce request.
 const ACKS_ALL: i64 = -1;
@@ -169,7 +169,13 @@ impl Partitions {
         }
     }
 
-    pub(super) fn response(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>, needs: Needs) {
+    pub(super) fn response(
+        &mut self,
+        request: Option<&Observation<'_>>,
+        response: &Observation<'_>,
+        names: &Symbols,
+        needs: Needs,
+    ) {
         if response.error_among(&[NOT_COORDINATOR]).is_some() {
             self.resignations.insert(response.connection, response.time);
         }
@@ -178,16 +184,16 @@ impl Partitions {
             (Some(ApiKey::FETCH | ApiKey::SHARE_FETCH), _) => self.fetch_response(request, response, needs),
             (Some(ApiKey::LIST_OFFSETS), Some(request)) => self.list_offsets_response(request, response, needs),
             (Some(ApiKey::OFFSET_COMMIT | ApiKey::TXN_OFFSET_COMMIT), Some(request)) => {
-                self.commit_response(request, response);
+                self.commit_response(request, response, names);
             }
-            (Some(ApiKey::OFFSET_FETCH), _) => self.add_commits(commits::looked_up(request, response)),
+            (Some(ApiKey::OFFSET_FETCH), _) => self.add_commits(commits::looked_up(request, response), names),
             _ => {}
         }
     }
 
-    pub(super) fn end_transaction(&mut self, ending: Ending) {
+    pub(super) fn end_transaction(&mut self, ending: Ending, names: &Symbols) {
         if let Some(committed) = self.commits.end_transaction(ending) {
-            self.add_commits(committed.into_values());
+            self.add_commits(committed.into_values(), names);
         }
     }
 
@@ -389,19 +395,20 @@ impl Partitions {
         }
     }
 
-    fn commit_response(&mut self, request: &Observation<'_>, response: &Observation<'_>) {
+    fn commit_response(&mut self, request: &Observation<'_>, response: &Observation<'_>, names: &Symbols) {
         // The rest of the response may have errors.
         if !response.is_decoded {
             return;
         }
-        let accepted = commits::accepted(request, response);
+        let accepted = commits::accepted(request, response, names);
         match request.top().int(Field::ProducerId) {
             Some(producer) => self.commits.add_to_transaction(request.cluster, producer, accepted),
-            None => self.add_commits(accepted),
+            None => self.add_commits(accepted, names),
         }
     }
 
-    fn add_commits(&mut self, commits: impl Iterator<Item = Commit>) {
+    fn add_commits(&mut self, commits: impl Iterator<Item = Commit>, names: &Symbols) {
+        let has_deleted_topics = names.topics().turnovers() > 0;
         for commit in commits {
             // Statistics list a partition even if the capture only has its commits.
             let (_, partition) = self.partitions.row(commit.place);
@@ -411,8 +418,23 @@ impl Partitions {
                 partition.is_used = true;
             }
             let end = self.get(commit.place).and_then(|partition| partition.end_for_consumer_at(commit.offset));
-            self.commits.add(&commit, end);
+            if has_deleted_topics && self.may_be_of_namesake(&commit, names) {
+                self.commits.set_aside(&commit);
+            } else {
+                self.commits.add(&commit, end);
+            }
         }
+    }
+
+    /// Whether an offset may be one in another topic with the same name. Coordinators store offsets by name, and accept those
+    /// that consumers still have from a deleted topic as soon as its name exists again.
+    fn may_be_of_namesake(&self, commit: &Commit, names: &Symbols) -> bool {
+        let (topic, _) = commit.place;
+        if names.lifetime(topic).deleted.is_some_and(|deleted| deleted < commit.time()) {
+            return true;
+        }
+        let known_end = self.get(commit.place).and_then(Partition::end).unwrap_or(Offset::ZERO);
+        names.predecessor(topic).is_some() && self.commits.may_be_left_over(commit, known_end)
     }
 
     /// Counts the records of a partition in a message, as far as the filter selects them.

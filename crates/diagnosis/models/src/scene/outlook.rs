@@ -98,7 +98,7 @@ impl Scene<'_> {
     /// `a, b and 7 more`. Topics with an alias are left out: their missing clients may be known under that.
     fn list_topics(&self, is_listed: fn(&Flow<'_>) -> bool) -> Option<String> {
         let names = &self.connectivity.models.names;
-        let name = |flow: &Flow<'_>| names.text(flow.topic) + &names.in_cluster(Some(names.cluster(flow.topic)));
+        let name = |flow: &Flow<'_>| names.topic_label(flow.topic) + &names.in_cluster(Some(names.cluster(flow.topic)));
         let mut flows = self.flows.topics.values().filter(|flow| flow.alias.is_none() && is_listed(flow));
         let listed: Vec<String> = flows.by_ref().take(MAX_LISTED).map(name).collect();
         if listed.is_empty() {

@@ -20,7 +20,7 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     let mut groups: Vec<_> = models.groups.all().filter(|(_, group)| group.is_selected).collect();
     groups.small_code_sort_by_key(|(_, group)| Reverse(group.rebalances));
     let rows = Entry::in_order(groups, models.groups.others().filter(|group| group.is_selected));
-    let lags = models.partitions.group_lags();
+    let lags = models.partitions.group_lags(|topic| models.is_gone(topic));
 
     let mut columns = Columns::<Entry<'_, Symbol, Group>>::new(Counted::AllMessages, source.filtering());
     columns.add("group", "Group", |row| row.name(|group| source.name(*group))).counts(Counted::Name);

@@ -33,7 +33,10 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
 
 fn rows(models: &Models) -> Vec<MemberRow<'_>> {
     let mut owned = HashMap::<_, Vec<Place>>::default();
-    for (owner, place) in models.groups.last_owners(&models.names) {
+    for (owner, place @ (topic, _)) in models.groups.last_owners(&models.names) {
+        if models.is_gone(topic) {
+            continue;
+        }
         owned.entry((owner.group, owner.member)).or_default().push(place);
     }
     let mut members: Vec<&Membership> = models.groups.memberships().filter(|member| member.is_selected).collect();

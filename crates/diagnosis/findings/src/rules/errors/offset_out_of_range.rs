@@ -4,6 +4,7 @@
 //! It is an error if the consumer goes on at a higher offset, because it then never gets the records in between.
 
 use kafkascope_models::model::OutOfRange;
+use kafkascope_models::observation::Symbol;
 
 use crate::prelude::*;
 
@@ -19,6 +20,7 @@ figures! {
         /// The offset at which the consumer went on.
         next: Option<Offset>,
         skipped: Option<i64>,
+        is_created_again: bool,
     }
 }
 
@@ -29,7 +31,10 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             continue;
         }
         let log = fetch.log.as_ref();
-        let skipped = skipped_offsets(fetch);
+        let (topic, _) = place;
+        let is_created_again = is_after_new_creation(cx, topic, fetch) && !was_before_start(fetch);
+        // The requested offset may be one in the deleted topic, and then has no distance from one in the new topic.
+        let skipped = if is_created_again { None } else { skipped_offsets(fetch) };
         let figures = MissingOffset {
             requested: fetch.requested,
             first: log.map(|log| log.start),
@@ -37,18 +42,28 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             is_empty: log.is_some_and(|log| log.end <= log.start),
             next: fetch.next,
             skipped,
+            is_created_again,
         };
         let case = cases.add(Subject::of(consumer).place(place), &fetch.responses, figures);
         case.filter("api=Fetch error=OFFSET_OUT_OF_RANGE");
         if skipped.is_some() {
             case.severity(Severity::Error);
         }
-        if was_beyond_end(fetch) {
+        if is_created_again {
+            case.variant("recreated");
+        } else if was_beyond_end(fetch) {
             case.variant("ahead");
         } else if skipped.is_none() && !was_before_start(fetch) {
             case.variant("unknown");
         }
     }
+}
+
+/// Whether the first error came from a topic that has taken the name of a deleted one.
+fn is_after_new_creation(cx: &Context<'_>, topic: Symbol, fetch: &OutOfRange) -> bool {
+    // Fetches by name are counted for the deleted topic until the capture shows the new one.
+    let is_after_deletion = fetch.responses.first().is_some_and(|error| cx.names.was_deleted_by(topic, error));
+    is_after_deletion || cx.names.predecessor(topic).is_some()
 }
 
 /// The log may have grown before a response showed its end, but a consumer only resets backwards from beyond the end.

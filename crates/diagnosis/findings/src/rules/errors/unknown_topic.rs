@@ -5,9 +5,8 @@
 //! It is also a warning if just administrative requests fail.
 
 use kafkascope_models::model::EventKind;
-use kafkascope_models::observation::EventType;
+use kafkascope_models::observation::{EventType, Symbol};
 use kafkascope_models::scene::Failure;
-use kafkascope_protocol::dissect::ClusterKey;
 
 use super::common::{add_failure, successful_retry};
 use crate::prelude::*;
@@ -29,21 +28,12 @@ figures! {
         error: ErrorCode,
         apis: Details<ApiKey>,
         by: Option<Client>,
+        is_created_again: bool,
     }
 }
 
-/// The first deletion of a topic, and the first client that is known to have deleted it.
-#[derive(Clone, Copy)]
-struct Deletion {
-    time: Time,
-    by: Option<Client>,
-}
-
-/// Deletions by cluster and name, because a topic that is created again has a new symbol.
-type Deletions<'a> = HashMap<(ClusterKey, &'a [u8]), Deletion>;
-
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    let deletions = deletions(cx);
+    let deleters = deleters(cx);
     for failure in cx.failures {
         let responses = &failure.errors.responses;
         if !matches!(failure.code, UNKNOWN_TOPIC_OR_PARTITION | UNKNOWN_TOPIC_ID)
@@ -54,12 +44,14 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         }
         let error = ErrorCode(failure.code);
         let apis = failure.errors.failed_apis();
-        if let Some(Deletion { by, .. }) = deletion_before_last_error(cx, &deletions, failure) {
-            let case = add_failure(cx, cases, failure, responses, Deleted { error, apis, by });
-            case.variant("deleted").severity(Severity::Error);
+        if let Some(topic) = deleted_topic(cx, failure) {
+            let by = deleters.get(&topic).copied();
+            let is_created_again = cx.names.has_successor(topic);
+            let case = add_failure(cx, cases, failure, responses, Deleted { error, apis, by, is_created_again });
+            case.variant("deleted").severity(Severity::Error).situation("it was created again", is_created_again);
         } else if !was_transient(failure) {
             let resolution = successful_retry(failure);
-            let existed_later = resolution.is_some();
+            let existed_later = resolution.is_some() || is_created_later(cx, failure);
             let is_whole_topic = failure.errors.apis.contains(&ApiKey::METADATA);
             let figures = Missing { error, apis, is_whole_topic, existed_later, resolution };
             let case = add_failure(cx, cases, failure, responses, figures);
@@ -74,27 +66,35 @@ fn was_transient(failure: &Failure<'_>) -> bool {
     failure.resolution.is_some() && !failure.stands_out()
 }
 
-fn deletions<'a>(cx: &'a Context<'_>) -> Deletions<'a> {
-    let mut deletions = Deletions::default();
-    for event in cx.timeline.events().iter().filter(|event| event.kind.event_type() == EventType::TopicDeleted) {
-        let topics: &[_] = match &event.kind {
-            EventKind::Command { topics, .. } => topics,
-            _ => event.subject.topic.as_slice(),
-        };
-        for topic in topics {
-            let key = (event.message.cluster, cx.bytes(*topic));
-            let deletion = deletions.entry(key).or_insert(Deletion { time: event.message.time, by: None });
-            deletion.by = deletion.by.or(event.subject.client);
+/// For each topic, the first client that is known to have deleted it.
+fn deleters(cx: &Context<'_>) -> HashMap<Symbol, Client> {
+    let mut deleters = HashMap::default();
+    for event in cx.timeline.events() {
+        if let EventKind::Command { kind: EventType::TopicDeleted, topics, .. } = &event.kind
+            && let Some(client) = event.subject.client
+        {
+            for topic in topics {
+                deleters.entry(cx.names.united(*topic)).or_insert(client);
+            }
         }
     }
-    deletions
+    deleters
 }
 
-fn deletion_before_last_error(cx: &Context<'_>, deletions: &Deletions<'_>, failure: &Failure<'_>) -> Option<Deletion> {
-    let topic = failure.subject.topic?;
-    let deletion = *deletions.get(&(cx.names.cluster(topic), cx.bytes(topic)))?;
-    let last_error = failure.errors.responses.last()?;
-    (deletion.time <= last_error).then_some(deletion)
+/// The topic of a failure, if it was deleted before the last error.
+fn deleted_topic(cx: &Context<'_>, failure: &Failure<'_>) -> Option<Symbol> {
+    let topic = cx.names.united(failure.subject.topic?);
+    let lifetime = cx.names.lifetime(topic);
+    let was_deleted = match lifetime.deleted {
+        Some(deleted) => deleted <= failure.errors.last.time,
+        // The capture only shows the next topic with its name. Errors that never ended must be from the time between the two.
+        None => lifetime.is_replaced && failure.errors.resolution().is_none() && !is_created_later(cx, failure),
+    };
+    was_deleted.then_some(topic)
+}
+
+fn is_created_later(cx: &Context<'_>, failure: &Failure<'_>) -> bool {
+    failure.subject.topic.is_some_and(|topic| cx.names.lifetime(topic).created > Some(failure.errors.last.time))
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ struct Misassigned<'a> {
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let mut clients = Ordered::<Subject, Misassigned<'_>>::default();
     for (member, assignments) in cx.groups.assignments() {
-        let Some(example) = assignments.last_foreign_topic() else { continue };
+        let Some(example) = assignments.last_foreign_topic(&cx.names) else { continue };
         // The leader of Kafka Streams adds topics that match a pattern, and members then subscribe to them.
         if cx.assignor(member.group) == STREAMS_ASSIGNOR {
             continue;

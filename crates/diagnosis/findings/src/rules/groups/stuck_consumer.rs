@@ -72,6 +72,10 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
 }
 
 fn stuck<'a>(cx: &Context<'_>, client: Instance, place: Place, position: &'a Position) -> Option<Stuck<'a>> {
+    let (topic, _) = place;
+    if cx.is_gone(topic) {
+        return None;
+    }
     let last_delivery = position.last_delivery()?;
     let (stage, repeats) = if is_persistent(cx, position.recommits()) {
         (Stage::Committed, position.recommits())
@@ -123,6 +127,9 @@ fn left_at_odd_batch(
     progress: &Progress<'_>,
     departures: &HashMap<Instance, Time>,
 ) {
+    if progress.reader.is_topic_gone {
+        return;
+    }
     let Some(committed) = progress.reader.committed.filter(|committed| !committed.is_outdated) else { return };
     let Some(landmark) = progress.landmark(committed.offset) else { return };
     let Some(session) = progress.latest() else { return };

@@ -16,6 +16,7 @@ figures! {
         unanswered: Option<u64>,
         are_all_refused: bool,
         errors: Details<ErrorCode>,
+        is_deleted: bool,
     }
 }
 
@@ -35,6 +36,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (writer, Failed { requests, refused, unanswered, codes, is_cut_off }) in failed_by_writer(cx) {
         let Some(watched) = cx.watched_since(&requests, Aspect::Messages) else { continue };
         let records = refused + unanswered;
+        let is_deleted = cx.names.is_deleted(writer.topic);
         let errors = codes.map(|code| ErrorCode(*code));
         let figures = Undelivered {
             records,
@@ -42,11 +44,12 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             unanswered: unless_zero(unanswered),
             are_all_refused: unanswered == 0,
             errors,
+            is_deleted,
         };
         let case = cases.add_absence(writer.subject(), &requests, watched, figures);
         case.filter("api=Produce").extent(records);
         case.situation("it stopped waiting", unanswered > 0 && !is_cut_off);
-        case.situation("the topic id is unknown", codes.common() == Some(&UNKNOWN_TOPIC_ID));
+        case.situation("the topic id is unknown", codes.common() == Some(&UNKNOWN_TOPIC_ID) && !is_deleted);
     }
 }
 

@@ -7,7 +7,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
 use crate::model::common::{Details, Tally};
-use crate::observation::{Field, Observation, Place, Reference, Symbol};
+use crate::observation::{Field, Observation, Place, Reference, Symbol, Symbols};
 
 /// Maximum number of topics in all subscriptions together.
 const MAX_SUBSCRIBED_TOPICS: usize = 1 << 20;
@@ -73,8 +73,16 @@ impl Assignments {
         &self.foreign
     }
 
-    pub fn last_foreign_topic(&self) -> Option<&ForeignTopic> {
-        self.last_foreign_topic.as_ref()
+    /// Subscriptions are by name, so a topic that was created again between JoinGroup and SyncGroup isn't foreign.
+    pub fn last_foreign_topic(&self, names: &Symbols) -> Option<&ForeignTopic> {
+        let foreign = self.last_foreign_topic.as_ref()?;
+        let is_created_again = names.predecessor(foreign.assigned).is_some();
+        if is_created_again
+            && self.subscription.iter().any(|topic| names.bytes(*topic) == names.bytes(foreign.assigned))
+        {
+            return None;
+        }
+        Some(foreign)
     }
 
     pub(super) fn first_message(&self) -> u64 {

@@ -1,19 +1,31 @@
 //! The outcome of an administrator's request, such as `CreateTopics` or `AlterConfigs`.
 
 use crate::model::{EventKind, Subject, Timeline};
-use crate::observation::{Field, Observation, Symbol};
+use crate::observation::{EventType, Field, Observation, Symbol, Symbols};
 
 /// The most topics or other resources of one request that its event names.
 const MAX_NAMES: usize = 64;
 
 /// Adds the event of a request that asks for a change.
-pub(super) fn record(request: &Observation<'_>, response: &Observation<'_>, timeline: &mut Timeline) {
+pub(super) fn record(
+    request: &Observation<'_>,
+    response: &Observation<'_>,
+    names: &mut Symbols,
+    timeline: &mut Timeline,
+) {
     let Some((kind, summary)) = &request.command else { return };
     let is_dry_run = request.top().int(Field::ValidateOnly) == Some(1);
     if is_dry_run {
         return;
     }
-    let topics = accepted_topics(request, response);
+    let mut topics = accepted_topics(request, response);
+    let mut single_topic = request.single(Field::Topic);
+    if *kind == EventType::TopicCreated {
+        // Until the response, the name of a topic that is created again still means the deleted one.
+        for topic in topics.iter_mut().chain(&mut single_topic) {
+            *topic = names.add_namesake_at(*topic, response.time);
+        }
+    }
     let resources =
         [Field::Topic, Field::Group, Field::Resource].into_iter().flat_map(|field| names_in(request, field));
     let command = EventKind::Command {
@@ -25,11 +37,8 @@ pub(super) fn record(request: &Observation<'_>, response: &Observation<'_>, time
         topics,
         connection: request.connection,
     };
-    let subject = Subject {
-        group: request.single(Field::Group),
-        topic: request.single(Field::Topic),
-        ..Subject::of(request.instance())
-    };
+    let subject =
+        Subject { group: request.single(Field::Group), topic: single_topic, ..Subject::of(request.instance()) };
     timeline.add(subject, command, request.reference());
 }
 

@@ -58,7 +58,7 @@ impl Nodes {
         if is_registration(request) && response.error().is_none() {
             self.apply_statements(request, names, timeline);
         }
-        commands::record(request, response, timeline);
+        commands::record(request, response, names, timeline);
     }
 
     fn apply_statements(&mut self, message: &Observation<'_>, names: &mut Symbols, timeline: &mut Timeline) {

@@ -5,8 +5,8 @@
 
 use std::net::SocketAddr;
 
-use foldhash::HashSet;
 use foldhash::fast::RandomState;
+use foldhash::{HashMap, HashSet};
 use indexmap::IndexMap;
 use kafkascope_base::bounded::{Recent, Table};
 use kafkascope_base::time::Time;
@@ -15,7 +15,7 @@ use kafkascope_protocol::protocol::ApiKey;
 
 use crate::model::common::{Offset, Peers, Point, Ranges, Tally, Track, length};
 use crate::model::producers::{Ending, Sign};
-use crate::observation::{Field, Instance, Observation, Place, Reference, Symbol};
+use crate::observation::{Field, Instance, Observation, Place, Reference, Symbol, Symbols};
 
 const MAX_OFFSETS: usize = 1 << 18;
 const MAX_OPEN_TRANSACTIONS: usize = 1 << 9;
@@ -26,6 +26,8 @@ const MAX_COMMITTERS: usize = 8;
 pub struct Commits {
     /// The offsets by group and partition.
     pub all: Table<(Symbol, Place), Committed, MAX_OFFSETS>,
+    /// The last offset of a group that may be one in another topic with the same name. No figure counts from it.
+    doubtful: Table<(Symbol, Place), Option<Commit>>,
     /// The offsets in open transactions, by cluster and producer id.
     pending: Recent<(ClusterKey, i64), TransactionOffsets, MAX_OPEN_TRANSACTIONS>,
     has_dropped_pending: bool,
@@ -109,9 +111,33 @@ pub(super) fn looked_up(request: Option<&Observation<'_>>, response: &Observatio
 }
 
 /// The offsets in a commit request for which the response has no error.
-pub(super) fn accepted(request: &Observation<'_>, response: &Observation<'_>) -> impl Iterator<Item = Commit> {
+pub(super) fn accepted(
+    request: &Observation<'_>,
+    response: &Observation<'_>,
+    names: &Symbols,
+) -> impl Iterator<Item = Commit> {
     let failed: HashSet<Place> = response.rows_with(Field::Error).filter_map(|(row, _)| row.place()).collect();
-    offsets_in(request, None).filter(move |commit| !failed.contains(&commit.place))
+    let successors = successors(request, response, names);
+    offsets_in(request, None).filter_map(move |mut commit| {
+        let (topic, number) = commit.place;
+        commit.place = (successors.get(&topic).copied().unwrap_or(topic), number);
+        if failed.contains(&commit.place) { None } else { Some(commit) }
+    })
+}
+
+/// For each topic of a request whose name has passed to another topic before the response: that other topic.
+fn successors(request: &Observation<'_>, response: &Observation<'_>, names: &Symbols) -> HashMap<Symbol, Symbol> {
+    if names.topics().turnovers() == 0 {
+        return HashMap::default();
+    }
+    let topics_in = |message: &Observation<'_>| -> HashSet<Symbol> {
+        message.rows_with(Field::Topic).filter_map(|(_, topic)| topic.name()).collect()
+    };
+    let asked = topics_in(request);
+    let answered = topics_in(response);
+    let by_name: HashMap<&[u8], Symbol> =
+        answered.difference(&asked).map(|topic| (names.bytes(*topic), *topic)).collect();
+    asked.difference(&answered).filter_map(|topic| Some((*topic, *by_name.get(names.bytes(*topic))?))).collect()
 }
 
 fn offsets_in(message: &Observation<'_>, default_group: Option<Symbol>) -> impl Iterator<Item = Commit> {
@@ -140,19 +166,55 @@ fn is_lookup(message: Reference) -> bool {
     message.key == Some(ApiKey::OFFSET_FETCH)
 }
 
+impl Commit {
+    pub(super) fn time(&self) -> Time {
+        self.message.time
+    }
+}
+
 impl Commits {
     pub fn get(&self, group: Symbol, place: Place) -> Option<&Committed> {
         self.all.get(&(group, place))
     }
 
     pub(super) fn has_overflowed(&self) -> bool {
-        self.all.has_overflowed() || self.pending.has_forgotten || self.has_dropped_pending
+        self.all.has_overflowed()
+            || self.doubtful.has_overflowed()
+            || self.pending.has_forgotten
+            || self.has_dropped_pending
     }
 
     /// `end` is the offset up to which the group could have read.
     pub(super) fn add(&mut self, commit: &Commit, end: Option<Offset>) {
         let (_, committed) = self.all.row((commit.group, commit.place));
         committed.add(commit, end);
+    }
+
+    /// Whether an offset in a topic that was created again may be left over from the deleted one: it is the group's first
+    /// there, and the new log isn't known to reach it. Repeating it proves nothing, even if the log has grown since.
+    pub(super) fn may_be_left_over(&self, commit: &Commit, known_end: Offset) -> bool {
+        let key = (commit.group, commit.place);
+        if self.all.get(&key).is_some() {
+            return false;
+        }
+        match self.doubtful.get(&key) {
+            Some(Some(first)) => commit.offset == first.offset,
+            _ => commit.offset > known_end,
+        }
+    }
+
+    /// Only notes that a group has an offset in a partition.
+    pub(super) fn set_aside(&mut self, commit: &Commit) {
+        if let Some(last) = self.doubtful.entry((commit.group, commit.place)) {
+            let is_selected = commit.is_selected || last.is_some_and(|earlier| earlier.is_selected);
+            *last = Some(Commit { is_selected, ..*commit });
+        }
+    }
+
+    /// The selected groups and partitions that only have an offset which was [set aside](Commits::set_aside).
+    pub(super) fn only_doubtful(&self) -> impl Iterator<Item = (Symbol, Place)> {
+        let selected = self.doubtful.rows().filter(|(_, last)| last.is_some_and(|commit| commit.is_selected));
+        selected.map(|(key, _)| *key).filter(|key| self.all.get(key).is_none())
     }
 
     /// Keeps offsets until the producer's transaction ends.

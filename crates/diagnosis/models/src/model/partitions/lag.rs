@@ -56,12 +56,18 @@ impl Partitions {
     /// The lag of each group in each selected partition for which it has committed an offset.
     pub fn lags(&self) -> impl Iterator<Item = PartitionLag> {
         let selected = self.commits.all.rows().filter(|(_, committed)| committed.is_selected);
-        selected.map(|(&(group, place), committed)| PartitionLag { group, place, lag: self.lag(place, committed) })
+        let measured =
+            selected.map(|(&(group, place), committed)| PartitionLag { group, place, lag: self.lag(place, committed) });
+        measured.chain(self.commits.only_doubtful().map(|(group, place)| PartitionLag { group, place, lag: None }))
     }
 
-    pub fn group_lags(&self) -> HashMap<Symbol, Lag> {
+    /// The lag of each group in the topics that aren't gone.
+    pub fn group_lags(&self, is_gone: impl Fn(Symbol) -> bool) -> HashMap<Symbol, Lag> {
         let mut lags = HashMap::<Symbol, Lag>::default();
-        for PartitionLag { group, lag, .. } in self.lags() {
+        for PartitionLag { group, place: (topic, _), lag } in self.lags() {
+            if is_gone(topic) {
+                continue;
+            }
             let sum = lags.entry(group).or_default();
             sum.partitions += 1;
             match lag {

@@ -76,7 +76,7 @@ pub struct Reading {
     pub(crate) landmarks: Landmarks,
 }
 
-/// The first offset that a consumer asked for.
+/// The first offset that a consumer asked for, unless it had to go back because that was beyond the end of the log.
 #[derive(Debug, Clone, Copy)]
 pub struct FetchStart {
     pub offset: Offset,
@@ -162,8 +162,16 @@ impl Reading {
 
     /// Notes the fetch offset in a request.
     pub(super) fn ask(&mut self, request: &Observation<'_>, offset: Offset) {
-        self.start.get_or_insert(FetchStart { offset, message: request.reference() });
+        if self.start.is_none_or(|start| offset < start.offset && self.has_begun_beyond_log(start)) {
+            self.start = Some(FetchStart { offset, message: request.reference() });
+        }
         self.wanted = Some(offset);
+    }
+
+    /// Whether the log didn't have the first offset that it asked for, such as one from a deleted topic with the same name.
+    fn has_begun_beyond_log(&self, start: FetchStart) -> bool {
+        let is_missing = self.refused == Some(start.offset) || self.end.is_some_and(|end| end < start.offset);
+        is_missing && self.position.is_none()
     }
 
     /// The number of offsets that the broker still had for it.

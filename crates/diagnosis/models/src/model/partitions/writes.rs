@@ -27,7 +27,7 @@ use self::refusals::Refusals;
 pub use self::stream::Stream;
 use super::log::Log;
 use crate::model::{Aspect, Coverage, NewBatch, Offset};
-use crate::observation::{Field, Instance, Observation, Place, Row};
+use crate::observation::{Field, Instance, Observation, Place, Row, Symbol, Symbols};
 
 #[derive(Debug, Default)]
 pub struct Writes {
@@ -59,6 +59,7 @@ impl Writes {
         request: &'o Observation<'p>,
         frame: Box<[u8]>,
         coverage: &Coverage,
+        names: &mut Symbols,
     ) -> Vec<NewBatch<'o, 'p>> {
         self.frames.add(request.index, frame);
         self.sweep_next_stream(request.time);
@@ -79,8 +80,13 @@ impl Writes {
                 stream.shape = stream.shape.and(batch.shape);
             }
             let mut resent = stream.send(attempt, &mut self.frames, &is_captured_since);
-            if self.refusals.are_recent(request, topic) && resent < records {
-                resent += self.take_over_refused(request.instance(), place, records - resent);
+            if self.refusals.has_recent(request) {
+                // A producer also sends the records that a deleted topic has refused to the next one with its name.
+                for refuser in [topic].into_iter().chain(names.add_predecessor(topic)) {
+                    if self.refusals.are_recent(request, refuser) && resent < records {
+                        resent += self.take_over_refused(request.instance(), place, refuser, records - resent);
+                    }
+                }
             }
             let Some(stream) = self.streams.find(&(request.instance(), place)) else { continue };
             let bytes = row.carried().map_or(0, |carried| carried.all.bytes);
@@ -110,16 +116,17 @@ impl Writes {
         }
     }
 
-    /// Looks for the records of a stream's last attempt among those that other partitions have refused, and removes them
-    /// there. Returns their number, which is at most `limit`.
-    fn take_over_refused(&mut self, producer: Instance, place: Place, limit: u64) -> u64 {
+    /// Looks for the records of a stream's last attempt among those that other partitions of the topic `refuser` have
+    /// refused, and removes them there. Returns their number, which is at most `limit`.
+    fn take_over_refused(&mut self, producer: Instance, place: Place, refuser: Symbol, limit: u64) -> u64 {
         let Some(attempt) = self.streams.get(&(producer, place)).and_then(Stream::last_attempt) else { return 0 };
         let mut moved = 0;
         for fingerprint in self.frames.fingerprints(attempt) {
             if moved == limit {
                 break;
             }
-            if let Some(former_place) = self.refusals.take(producer, place, fingerprint.contents)
+            if let Some(former_place) = self.refusals.take(producer, refuser, fingerprint.contents)
+                && former_place != place
                 && let Some(former_stream) = self.streams.find(&(producer, former_place))
                 && former_stream.give_up(fingerprint.contents)
             {

@@ -37,7 +37,7 @@ pub struct Failure<'m> {
 
 /// The failures of all clients, in the order of their first errors.
 pub fn failures<'m>(models: &'m Models, catalog: &Catalog) -> Vec<Failure<'m>> {
-    let creations = TopicCreations::new(models);
+    let sightings = Sightings::new(models);
     let logins = completed_logins(models);
     let counts = models.clients.errors.counts.rows();
     let mut failures = Vec::with_capacity(counts.len());
@@ -46,7 +46,7 @@ pub fn failures<'m>(models: &'m Models, catalog: &Catalog) -> Vec<Failure<'m>> {
             codes::is_retriable(catalog, code) || REBALANCE_ERRORS.contains(&code) || SEQUENCE_ERRORS.contains(&code);
         let mut failure = Failure { subject, code, errors, resolution: None, is_retried, is_of_startup: false };
         failure.resolution =
-            if failure.is_of_login() { failure.next_login(&logins) } else { failure.find_resolution(&creations) };
+            if failure.is_of_login() { failure.next_login(&logins) } else { failure.find_resolution(&sightings) };
         let was_soon_over = failure.resolution.is_some() && errors.responses.duration() < MAX_STARTUP;
         failure.is_of_startup = was_soon_over && failure.began_before_records(models);
         failures.push(failure);
@@ -99,7 +99,7 @@ impl Failure<'_> {
         logins.get(logins.partition_point(|login| login.message < self.errors.last.message)).copied()
     }
 
-    fn find_resolution(&self, creations: &TopicCreations<'_>) -> Option<Reference> {
+    fn find_resolution(&self, sightings: &Sightings<'_>) -> Option<Reference> {
         let apis = &self.errors.apis;
         if !self.is_retried && (apis.contains(&ApiKey::PRODUCE) || apis.contains(&ApiKey::END_TXN)) {
             // The next batch or transaction may succeed, but the refused one is gone.
@@ -110,7 +110,7 @@ impl Failure<'_> {
         }
         // A client that finds a topic missing and then creates it needn't ask for it again.
         if self.code == UNKNOWN_TOPIC_OR_PARTITION && !apis.iter().any(|api| carries_records(*api)) {
-            return creations.first_after(self.subject.topic?, self.errors.last.message);
+            return sightings.first_after(self.subject.topic?, self.errors.last.message);
         }
         None
     }
@@ -124,42 +124,53 @@ impl Failure<'_> {
     }
 }
 
-/// The messages that create a topic, or show the replicas of one of its partitions.
-struct TopicCreations<'m> {
+/// The messages to cite for the existence of a topic: they create it, or show the replicas of one of its partitions.
+struct Sightings<'m> {
     names: &'m Symbols,
-    /// The sorted messages by cluster and name, because a topic that is created again has a new symbol.
-    messages: HashMap<(ClusterKey, &'m [u8]), Vec<Reference>>,
+    /// Sorted by their numbers.
+    messages: HashMap<TopicKey<'m>, Vec<Reference>>,
 }
 
-impl<'m> TopicCreations<'m> {
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+struct TopicKey<'m> {
+    cluster: ClusterKey,
+    name: &'m [u8],
+    generation: Option<u32>,
+}
+
+impl<'m> TopicKey<'m> {
+    fn new(names: &'m Symbols, topic: Symbol) -> Self {
+        Self { cluster: names.cluster(topic), name: names.bytes(topic), generation: names.generation(topic) }
+    }
+}
+
+impl<'m> Sightings<'m> {
     fn new(models: &'m Models) -> Self {
-        let mut creations = Self { names: &models.names, messages: HashMap::default() };
+        let names = &models.names;
+        let mut messages = HashMap::<TopicKey<'m>, Vec<Reference>>::default();
         for event in models.timeline.events() {
             if let EventKind::Command { kind: EventType::TopicCreated, topics, .. } = &event.kind {
                 for topic in topics {
-                    creations.add(*topic, event.message);
+                    messages.entry(TopicKey::new(names, *topic)).or_default().push(event.message);
                 }
             }
         }
         for ((topic, _), leadership) in replicated(models) {
-            creations.add(topic, leadership.since());
+            messages.entry(TopicKey::new(names, topic)).or_default().push(leadership.since());
         }
-        for messages in creations.messages.values_mut() {
-            messages.small_code_sort_by_key(|reference| reference.message);
+        for sightings in messages.values_mut() {
+            sightings.small_code_sort_by_key(|reference| reference.message);
         }
-        creations
+        Self { names, messages }
     }
 
-    fn key(&self, topic: Symbol) -> (ClusterKey, &'m [u8]) {
-        (self.names.cluster(topic), self.names.bytes(topic))
-    }
-
-    fn add(&mut self, topic: Symbol, message: Reference) {
-        self.messages.entry(self.key(topic)).or_default().push(message);
-    }
-
+    /// The first sighting of a topic after a message, or else of the topic that has its name in the end.
     fn first_after(&self, topic: Symbol, message: u64) -> Option<Reference> {
-        let messages = self.messages.get(&self.key(topic))?;
-        messages.get(messages.partition_point(|reference| reference.message <= message)).copied()
+        let own = TopicKey::new(self.names, topic);
+        let last = TopicKey { generation: Some(self.names.last_generation(topic)), ..own };
+        [own, last].iter().find_map(|key| {
+            let sightings = self.messages.get(key)?;
+            sightings.get(sightings.partition_point(|reference| reference.message <= message)).copied()
+        })
     }
 }

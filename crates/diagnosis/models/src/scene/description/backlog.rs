@@ -37,6 +37,9 @@ pub(super) fn is_behind(client: &Profile<'_>, partitions: &Ordered<Place, Accoun
 
     let accounts = consumer.places.iter().filter_map(|place| partitions.get(place));
     for reader in accounts.flat_map(|account| account.readers_of(client.instance)) {
+        if reader.is_topic_gone {
+            continue;
+        }
         fetching.left = fetching.left.saturating_add(reader.backlog.unwrap_or(0));
         if let Some(share) = reader.shares.get(&client.instance)
             && let Some(committed) = reader.committed

@@ -65,7 +65,7 @@ impl<'a> LiveMember<'a> {
         let protocol_type = models.groups.get(self.group)?.protocol_type;
         let may_be_consumer = protocol_type.is_none_or(|name| models.names.bytes(name) == b"consumer");
         let is_watched = models.coverage.client(instance).is_some();
-        if !may_be_consumer || !is_watched {
+        if !may_be_consumer || !is_watched || self.has_only_deleted_topics(models) {
             return None;
         }
 
@@ -97,6 +97,12 @@ impl<'a> LiveMember<'a> {
             partitions: group.partitions,
             has_unowned_partitions: !group.has_known_topic || group.owned_partitions < group.partitions,
         })
+    }
+
+    /// Such a member has nothing to fetch.
+    fn has_only_deleted_topics(&self, models: &Models) -> bool {
+        let Some(consumer) = &self.client.consumer else { return false };
+        !consumer.places.is_empty() && consumer.places.iter().all(|(topic, _)| models.is_gone(*topic))
     }
 
     fn last_fetch(&self) -> Option<Time> {
@@ -148,7 +154,7 @@ struct GroupCensus {
 impl Census {
     fn take(models: &Models, topics: &Ordered<Symbol, Flow<'_>>, members: &[LiveMember<'_>]) -> Self {
         let mut census = Self::default();
-        for flow in topics.values() {
+        for flow in topics.values().filter(|flow| !models.is_gone(flow.topic)) {
             census.count_partitions(models, flow);
         }
         for member in members {

@@ -47,6 +47,8 @@ pub struct Progress<'a> {
     is_transactional: bool,
     /// Members of its group outside of the capture may have had the partition for some of the time.
     may_have_other_holders: bool,
+    /// Its group's first offset wasn't in the log, so the next commit has moved the group by an unknown number of offsets.
+    has_commit_beyond_log: bool,
     /// Its positions and its committed offsets, in order of time.
     fetches: Vec<Point>,
     commits: Vec<Point>,
@@ -113,6 +115,7 @@ impl<'a> Progress<'a> {
             may_have_later_end: !inflow.has_final_end || may_read_follower(description, inflow, reader),
             is_transactional: inflow.partition.is_some_and(Partition::is_transactional),
             may_have_other_holders: handed_on.is_some() || is_taken_over(description.models, reader),
+            has_commit_beyond_log: has_commit_beyond_log(inflow, reader),
             fetches,
             commits: reader.committed.map(|committed| commit_points(committed, inflow.partition)).unwrap_or_default(),
         }
@@ -149,7 +152,7 @@ impl<'a> Progress<'a> {
     }
 
     fn final_fetch_lag(&self, inflow: &Inflow<'_>) -> Option<u64> {
-        if self.latest()?.reading.is_failing {
+        if self.reader.is_topic_gone || self.latest()?.reading.is_failing {
             return None;
         }
         if let Some(Stall { stage: Stage::Fetched, offsets: Some(waiting), .. }) = self.stall {
@@ -209,7 +212,8 @@ impl<'a> Progress<'a> {
         let committed = self.reader.committed?;
         let has_fetches = self.reader.gap.is_none() && self.start().is_some();
         let has_beginning = committed.initial_lookup().is_some() || has_fetches;
-        let is_exact = has_beginning && !committed.is_outdated && !self.may_have_other_holders;
+        let is_exact =
+            has_beginning && !committed.is_outdated && !self.may_have_other_holders && !self.has_commit_beyond_log;
         Count::new(self.reader.committed_offsets?, is_exact)
     }
 
@@ -325,6 +329,15 @@ fn commit_points(committed: &Committed, partition: Option<&Partition>) -> Vec<Po
         }
     }
     points
+}
+
+/// Whether the log was seen to end below a group's first offset after that, and a commit has then moved the group back. The
+/// offset may be that of a deleted topic which the capture doesn't show.
+fn has_commit_beyond_log(inflow: &Inflow<'_>, reader: &Reader<'_>) -> bool {
+    let Some(first) = reader.committed.and_then(|committed| committed.first) else { return false };
+    let Some(partition) = inflow.partition else { return false };
+    let has_gone_back = reader.committers().iter().any(|committer| committer.retreats > 0);
+    has_gone_back && partition.ends.points().any(|end| end.time > first.message.time && end.offset < first.offset)
 }
 
 /// Consumers with a rack can fetch from a follower (KIP-392). Producers and followers always show the leader's log.

@@ -97,7 +97,7 @@ impl<'a> Holder<'a> {
         let reader = progress.reader;
         let may_lack_fetches = matches!(reader.gap, Some(Gap::Missing | Gap::Elsewhere | Gap::Unwatched));
         let may_lack_commits = reader.committed.is_some_and(|committed| committed.is_outdated);
-        if may_lack_fetches || may_lack_commits {
+        if may_lack_fetches || may_lack_commits || reader.is_topic_gone {
             return None;
         }
         let client = description.clients.get(&progress.holder?)?;

@@ -46,6 +46,9 @@ struct Sample {
 impl Trend {
     /// The trend of a stage in some partitions of a reader.
     pub fn of(partitions: &[&Progress<'_>], stage: Stage) -> Option<Self> {
+        if partitions.iter().any(|progress| progress.reader.is_topic_gone) {
+            return None;
+        }
         Self::new(&partitions.iter().map(|progress| progress.points(stage)).collect::<Vec<_>>())
     }
 

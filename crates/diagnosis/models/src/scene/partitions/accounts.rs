@@ -24,6 +24,8 @@ pub struct Account<'m> {
     fates: Fates,
     /// The producers were captured for [`FETCH_DUE`] after the first write.
     has_early_write: bool,
+    /// No consumer can fetch its records any more.
+    is_topic_gone: bool,
     /// Acknowledged records that were truncated. `None` if their offsets may be those of another topic.
     pub lost: Option<u64>,
     pub truncation: Option<&'m Truncation>,
@@ -59,6 +61,8 @@ pub(crate) fn all<'m>(connectivity: &Connectivity<'m>, clients: &mut Profiles<'m
     for (place, Gathered { writers, log, sources, is_shared }) in partitions {
         let mut account = Account::of_writes(models, writers, log);
         account.is_shared = is_shared;
+        let (topic, _) = place;
+        account.is_topic_gone = models.is_gone(topic);
         // A session from before the capture names the partition as soon as it returns records.
         account.blind =
             models.coverage.hidden_fetches(&models.names, None, place).find(|blind| *blind != Blind::EarlierSession);
@@ -129,7 +133,7 @@ impl<'m> Account<'m> {
 
     /// Whether it got records so early that a consumer would have fetched them.
     pub fn is_due(&self) -> bool {
-        self.accepted() > 0 && self.has_early_write
+        self.accepted() > 0 && self.has_early_write && !self.is_topic_gone
     }
 
     /// Whether its records are due, but no known fetch has asked for them and no commit has moved.

@@ -34,6 +34,8 @@ pub struct Reader<'m> {
     /// Offsets that its commits in the capture have moved past, each once. They count from the offset that the group had
     /// looked up, or else from where it began to fetch. `None` without a commit.
     pub committed_offsets: Option<u64>,
+    /// The topic [is gone](Models::is_gone), so the reader has no lag and can't stand still in it.
+    pub is_topic_gone: bool,
     /// The offset to which it keeps going back until its last fetch, and which it hasn't committed past. What it fetches
     /// after that offset is no progress, although it may have advanced before it got there.
     pub stuck_at: Option<Offset>,
@@ -80,9 +82,12 @@ impl<'m> Reader<'m> {
             shares.count_jumps(&own.fetches, audience);
         }
         let latest = own.fetches.last_served();
-        let stuck_at = latest.and_then(|latest| circled_offset(models, latest, own.committed));
-        let backlog = latest.and_then(|latest| backlog(latest, stuck_at));
-        let held_at = match (partition, latest) {
+        let (topic, _) = place;
+        let is_topic_gone = models.is_gone(topic);
+        let ongoing = if is_topic_gone { None } else { latest };
+        let stuck_at = ongoing.and_then(|latest| circled_offset(models, latest, own.committed));
+        let backlog = ongoing.and_then(|latest| backlog(latest, stuck_at));
+        let held_at = match (partition, ongoing) {
             (Some(partition), Some(latest)) if backlog == Some(0) => unmoving_watermark(partition, latest),
             _ => None,
         };
@@ -93,6 +98,7 @@ impl<'m> Reader<'m> {
             aborted: shares.aborted.len(),
             is_approximate: shares.records.is_approximate(),
             committed: own.committed,
+            is_topic_gone,
             stuck_at,
             held_at,
             backlog,
@@ -143,6 +149,9 @@ impl<'m> Reader<'m> {
     }
 
     fn count_lag(&self, models: &Models, place: Place) -> Option<u64> {
+        if self.is_topic_gone {
+            return None;
+        }
         let committed = self.committed?;
         let lag = models.partitions.lag(place, committed)?;
         Some(match self.held_at {

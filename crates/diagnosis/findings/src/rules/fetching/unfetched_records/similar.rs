@@ -28,8 +28,8 @@ pub(super) enum Symptom {
 }
 
 pub(super) fn mixups<'a>(cx: &Context<'a>, min_duration: Duration) -> Vec<Mixup<'a>> {
-    let named: Vec<&Flow<'a>> =
-        cx.flows.topics.values().filter(|flow| cx.names.generation(flow.topic).is_some()).collect();
+    let present = cx.flows.topics.values().filter(|flow| !cx.is_gone(flow.topic));
+    let named: Vec<&Flow<'a>> = present.filter(|flow| cx.names.generation(flow.topic).is_some()).collect();
     let written: Vec<&Flow<'a>> = named.iter().copied().filter(|flow| has_due_records(flow)).collect();
     let mut mixups = Vec::new();
 

@@ -38,17 +38,20 @@ impl Refusals {
         }
     }
 
-    /// Whether a request may have records that were refused.
-    pub(super) fn are_recent(&self, request: &Observation<'_>, topic: Symbol) -> bool {
-        let is_recent = |refusal: &Time| request.time - *refusal <= MAX_BACKOFF;
-        self.last.as_ref().is_some_and(is_recent)
-            && self.last_by_writer.get(&TopicWriter::of(request, topic)).is_some_and(is_recent)
+    /// Whether any records were refused shortly before a request.
+    pub(super) fn has_recent(&self, request: &Observation<'_>) -> bool {
+        self.last.is_some_and(|refusal| request.time - refusal <= MAX_BACKOFF)
     }
 
-    /// The partition that has refused a record which is now sent to `place`, if that is another one.
-    pub(super) fn take(&mut self, instance: Instance, place: Place, contents: u64) -> Option<Place> {
-        let (topic, partition) = place;
+    /// Whether a request may have records that a topic has refused.
+    pub(super) fn are_recent(&self, request: &Observation<'_>, topic: Symbol) -> bool {
+        let last = self.last_by_writer.get(&TopicWriter::of(request, topic));
+        last.is_some_and(|refusal| request.time - *refusal <= MAX_BACKOFF)
+    }
+
+    /// The partition of a topic that has refused a record which is now sent again.
+    pub(super) fn take(&mut self, instance: Instance, topic: Symbol, contents: u64) -> Option<Place> {
         let former = self.partitions.remove(&RefusedRecord { writer: TopicWriter { instance, topic }, contents })?;
-        (former != partition).then_some((topic, former))
+        Some((topic, former))
     }
 }
