@@ -60,8 +60,8 @@ fn naming_keys(table: &str) -> &'static [&'static str] {
     match table {
         "api" => &["api"],
         "client" => &["client_id"],
-        "topic" => &["topic", "topic_id", "inferred_topic_id", "cluster"],
-        "partition" => &["topic", "partition", "topic_id", "inferred_topic_id", "cluster"],
+        "topic" => &["topic", "topic_id", "inferred_topic_id", "cluster", "deleted"],
+        "partition" => &["topic", "partition", "topic_id", "inferred_topic_id", "cluster", "deleted"],
         "group" => &["group", "cluster"],
         "rebalance" => &["group", "cluster", "generation"],
         "error" => &["error"],

@@ -79,8 +79,12 @@ impl<'p> Printer<'_, 'p> {
         summary.limits.extend(analysis.limits());
 
         let is_text = self.format == StatsFormat::Text;
-        let source =
-            Source { always_names_cluster: !is_text, ..Source::new(&analysis, options.decoding, &options.zone) };
+        let is_for_programs = matches!(self.format, StatsFormat::Json | StatsFormat::Csv);
+        let source = Source {
+            always_names_cluster: !is_text,
+            is_for_programs,
+            ..Source::new(&analysis, options.decoding, &options.zone)
+        };
         let Some(mut table) = view.table(&source) else {
             overview::write(&source, &summary, self.format, options, self.out)?;
             summary.uncounted_rows = self.unless_in_text(source.note_on_records);
@@ -158,6 +162,7 @@ impl<'p> Printer<'_, 'p> {
             sorted.pin();
         }
         if self.format == StatsFormat::Text {
+            tables::topics::set_note_beside_name(&mut table);
             tables::delays::set_latencies_beside_delays(&mut table);
         }
         let mut document = Document::default();

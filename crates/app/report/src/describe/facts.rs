@@ -109,6 +109,7 @@ impl<'a> Facts<'a> {
             progress.insert(ReaderKey::new(partition.place, partition.reader), partition);
             if let Some(holder) = partition.holder
                 && partition.handed_on.is_none()
+                && !partition.reader.is_topic_gone
             {
                 last_held.entry(holder).or_default().push(partition);
             }
@@ -207,7 +208,7 @@ impl<'a> Facts<'a> {
         self.progress.get(&ReaderKey::new(place, reader)).copied()
     }
 
-    /// The partitions that a client was the last to read, unless it has handed them on.
+    /// The partitions that a client was the last to read, unless it has handed them on or their topic is gone.
     pub(super) fn last_held_by(&self, client: Instance) -> &[&'a Progress<'a>] {
         self.last_held.get(&client).map(Vec::as_slice).unwrap_or_default()
     }

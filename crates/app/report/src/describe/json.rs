@@ -55,6 +55,8 @@ fn partition(facts: &Facts<'_>, (topic, number): Place, account: &Account<'_>) -
         "deleted_unread": account.deleted,
         "readers": facts.selection.readers(account).map(|chosen| reader(facts, chosen)).collect::<Value>(),
         "dropped": sent.dropped,
+        "topic_id": facts.names.topic_id_text(topic),
+        "deleted": facts.names.is_deleted(topic),
     });
     with_known_counts(&facts.models.coverage, object)
 }

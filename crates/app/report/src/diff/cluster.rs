@@ -62,7 +62,7 @@ fn add_topics(models: &Models, cluster: &Cluster, parts: &mut Parts) {
     }
     for (name, partitions) in topics {
         if let Some(facts) = topic(&partitions) {
-            parts.insert(("topic", names.text(name) + &names.in_cluster(cluster.key)), facts);
+            parts.insert(("topic", names.topic_label(name) + &names.in_cluster(cluster.key)), facts);
         }
     }
 }

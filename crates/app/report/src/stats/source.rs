@@ -27,6 +27,8 @@ pub(super) struct Source<'s, 'p> {
     pub note_on_records: Option<String>,
     /// Rows name their cluster even if there is only one. A terminal has no room for that.
     pub always_names_cluster: bool,
+    /// The tables are printed as JSON or CSV.
+    pub is_for_programs: bool,
 }
 
 impl<'s, 'p> Source<'s, 'p> {
@@ -41,6 +43,7 @@ impl<'s, 'p> Source<'s, 'p> {
             has_whole_clients,
             note_on_records: analysis.filter().and_then(Filter::note_on_counted_records),
             always_names_cluster: false,
+            is_for_programs: false,
         }
     }
 

@@ -286,7 +286,8 @@ fn topic_with_extent(facts: &Facts<'_>, topic: Symbol, used: u64, are_all: bool)
         None => format!("{} seen", amount(used, "partition")),
     };
     let basis = if facts.names.inferred_id(topic).is_some() { "name inferred, " } else { "" };
-    format!("{} ({basis}{extent})", facts.names.text(topic))
+    let note = facts.names.topic_note(topic).map(|note| note + ", ").unwrap_or_default();
+    format!("{} ({note}{basis}{extent})", facts.names.text(topic))
 }
 
 /// ` from 0.2 s to 11.0 s`, when the messages with records passed. A burst isn't spread over the whole capture.
@@ -310,7 +311,8 @@ fn batching(lane: &Lane, message: &str) -> Option<String> {
 }
 
 fn looked_up(facts: &Facts<'_>, client: &Profile<'_>) -> String {
-    listed(client.activity.wanted.iter().map(|topic| facts.names.quoted(*topic)), MAX_NAMES)
+    let name = |topic: &Symbol| facts.names.quoted(*topic) + &facts.names.topic_suffix(*topic);
+    listed(client.activity.wanted.iter().map(name), MAX_NAMES)
 }
 
 /// The requests of a client that is neither a producer nor a consumer, those with errors first.

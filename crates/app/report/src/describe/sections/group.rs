@@ -63,7 +63,7 @@ fn section(facts: &Facts<'_>, name: Symbol, activity: &Activity<'_>) -> Option<S
             chosen.map(|client| format!("{} at {}", names.client(client.client()), client.host)).collect();
         listed(texts.into_iter(), MAX_MEMBERS)
     };
-    let topics = activity.topics.iter().map(|(topic, reading)| reading.line(facts, &names.text(*topic)));
+    let topics = activity.topics.iter().map(|(topic, reading)| reading.line(facts, &names.topic_label(*topic)));
 
     let mut section = facts.section(format!("group {}", names.text(name)), subject);
     section.add("state", state(facts, facts.models.groups.get(name)?));

@@ -42,7 +42,7 @@ fn section(facts: &Facts<'_>, topic: Symbol, accounts: &Accounts<'_>) -> Section
     let deleted = accounts.values().map(|account| account.deleted).sum();
 
     let subject = Subject::ALL.topic(topic);
-    let mut section = facts.section(format!("topic {}", facts.names.text(topic)), subject);
+    let mut section = facts.section(format!("topic {}", facts.names.topic_label(topic)), subject);
     section.add_all("sent", sent(facts, accounts));
     section.add("lost", lost(accounts));
     if deleted > 0 {

@@ -210,11 +210,12 @@ impl<'a> PartitionRow<'a> {
     }
 
     fn name(&self, facts: &Facts<'_>) -> Phrase {
-        if self.names_topic {
+        let name = if self.names_topic {
             Phrase::name(facts.names.text(self.topic)).with_suffix(&format!("[{}]", self.number))
         } else {
             Phrase::figure(self.number.to_string(), self.number.unsigned_abs())
-        }
+        };
+        name.with_suffix(&facts.names.topic_suffix(self.topic))
     }
 
     fn cluster(&self, facts: &Facts<'_>) -> Option<Phrase> {

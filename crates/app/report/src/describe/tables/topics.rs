@@ -36,7 +36,9 @@ fn topic_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, TopicRow<'a>> {
     let names = facts.names;
     let mut columns = Columns::<TopicRow<'a>>::new(COUNTED, facts.filtering());
     columns
-        .add("topic", "Topic", |row| Phrase::name(names.text(row.flow.topic)))
+        .add("topic", "Topic", |row| {
+            Phrase::name(names.text(row.flow.topic)).with_suffix(&names.topic_suffix(row.flow.topic))
+        })
         .in_json(|row| raw_name(names, row.flow.topic));
     columns
         .add("cluster", "Cluster", |row| cells::cluster(facts, names.cluster(row.flow.topic)))
@@ -52,6 +54,8 @@ fn topic_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, TopicRow<'a>> {
     columns.add_json("partitions", |row| partitions::json_of_topic(facts, row.flow));
     columns.add_json("consumers", |row| consumers_json(facts, row.flow));
     columns.add_json("totals", |row| total_columns(facts).object(row));
+    columns.add_json("topic_id", |row| names.topic_id_text(row.flow.topic));
+    columns.add_json("deleted", |row| names.is_deleted(row.flow.topic));
     columns
 }
 
@@ -224,7 +228,7 @@ impl<'a> TopicRow<'a> {
         match &self.kind {
             Kind::Reader(reader, _) => lag::remark(facts, self.flow, reader),
             Kind::Writes(_) if self.flow.readers.is_empty() => {
-                Some(format!("it may be the topic {}", facts.names.text(self.flow.alias?)))
+                Some(format!("it may be the topic {}", facts.names.topic_label(self.flow.alias?)))
             }
             Kind::Writes(_) => None,
             Kind::MoreReaders(summary) => Some(summary.clone()),

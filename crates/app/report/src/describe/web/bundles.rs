@@ -55,7 +55,7 @@ pub(super) fn bundles(facts: &Facts<'_>, topics: &[RankedTopic<'_>]) -> Vec<Bund
             }
         };
         let bundle = bundles.entry(key).or_default();
-        bundle.topics.push(facts.names.text(flow.topic));
+        bundle.topics.push(facts.names.topic_label(flow.topic));
         bundle.is_marked |= is_marked;
         for (name, link) in producers {
             add(&mut bundle.producers, name, link);

@@ -88,7 +88,7 @@ impl Plot {
         let lowest = sums().min()?;
         let range = sums().max()?.saturating_sub(lowest);
         Some(Self {
-            topic: facts.names.text(flow.topic),
+            topic: facts.names.topic_label(flow.topic),
             about: amount(partitions.len() as u64, "partition"),
             is_marked: facts.marks.topics.contains(&flow.topic),
             lines: all.iter().map(|series| (series.curve.class(), series.svg_points(lowest, range))).collect(),

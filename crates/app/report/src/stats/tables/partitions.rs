@@ -7,7 +7,7 @@ use kafkascope_models::model::{Consumers, Cursor, Models, Offset, Partition, Par
 use kafkascope_models::observation::{Place, Symbol};
 use kafkascope_query::history::Role;
 
-use super::topics::add_identity;
+use super::topics::{add_deleted, add_identity};
 use crate::stats::entry::OTHERS;
 use crate::stats::source::Source;
 
@@ -92,6 +92,7 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     columns.start_counting(Counted::SelectedReaders);
     columns.add("group_lag", "Lag", |row| Some(Cell::Int(row.lag?.offsets))).priority(1);
     columns.add("fetch_lag", "Fetch lag", |row| Some(Cell::Int(row.fetch_lag?.offsets))).priority(1);
+    add_deleted(source, &mut columns, PartitionRow::topic);
 
     let rows = rows(models);
     let mut table =
@@ -117,7 +118,11 @@ fn rows(models: &Models) -> Vec<PartitionRow<'_>> {
     let group_lags = largest_group_lags(models);
     let cursors = models.partitions.cursors.current(names);
     let mut rows = Vec::new();
-    for (place, partition) in used {
+    for (place @ (topic, _), partition) in used {
+        if models.is_gone(*topic) {
+            rows.push(PartitionRow { place: Some(*place), partition, lag: None, fetch_lag: None });
+            continue;
+        }
         let cursors = cursors.get(place).map(Vec::as_slice).unwrap_or_default();
         let lag = group_lags.get(place).copied();
         let mut fetch_lag = largest_fetch_lag(models, partition, cursors, Consumers::Present);

@@ -4,7 +4,7 @@ use kafkascope_document::{Cell, Columns, Counted, Heading, Table};
 use kafkascope_models::model::{Topic, Volume};
 use kafkascope_models::observation::Symbol;
 use kafkascope_models::stats::Links;
-use kafkascope_protocol::dissect::{Codec, uuid_text};
+use kafkascope_protocol::dissect::Codec;
 use kafkascope_query::history::Role;
 
 use crate::stats::entry::Entry;
@@ -14,9 +14,14 @@ use crate::stats::source::{NO_CLIENT_ID, Source};
 pub(in crate::stats) const RECORDS_LEGEND: &str =
     "Records count each time they are sent, also if refused or fetched again";
 
+/// The key and the title of the column that says which topics are deleted.
+const DELETED: &str = "deleted";
+const NOTE: &str = "Note";
+
 /// The columns in overviews. They show the bytes by direction, because a sum with replication would mislead.
 pub(in crate::stats) static IN_OVERVIEW: &[Heading] = &[
     Heading::new("topic", "Topic", 0),
+    Heading::new(DELETED, NOTE, 0),
     Heading::new("records_produced", "Records in", 0),
     Heading::new("records_fetched", "Records out", 0),
     Heading::new("bytes_in", "Bytes in", 1),
@@ -67,6 +72,7 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
         })
         .priority(11);
     add_identity(source, &mut columns, |row| row.key.copied());
+    add_deleted(source, &mut columns, |row| row.key.copied());
     let mut table = columns.table_with("Topics", &rows, Entry::annotate);
     table.notes.extend(source.note_on_records.clone());
     table
@@ -79,15 +85,36 @@ pub(super) fn add_identity<'a, R: 'a>(
     topic: fn(&R) -> Option<Symbol>,
 ) {
     let names = &source.models.names;
-    columns
-        .add("topic_id", "Id", move |row| Some(Cell::text(&uuid_text(names.topic_id(topic(row)?)?))))
-        .priority(12)
-        .counts(Counted::Name);
+    columns.add("topic_id", "Id", move |row| names.topic_id_text(topic(row)?)).priority(12).counts(Counted::Name);
     columns
         .add("inferred_topic_id", "Inferred id", move |row| names.inferred_id(topic(row)?))
         .priority(13)
         .counts(Counted::Name);
     source.add_cluster(columns, topic);
+}
+
+/// Adds a flag for programs. People get the topic's note instead, so they only see the column if a topic has one.
+pub(super) fn add_deleted<'a, R: 'a>(
+    source: &'a Source<'_, '_>,
+    columns: &mut Columns<'a, R>,
+    topic: fn(&R) -> Option<Symbol>,
+) {
+    let names = &source.models.names;
+    let column = if source.is_for_programs {
+        columns.add(DELETED, NOTE, move |row| topic(row).map(|topic| names.is_deleted(topic)))
+    } else {
+        columns.add(DELETED, NOTE, move |row| names.topic_note(topic(row)?))
+    };
+    column.counts(Counted::Name);
+}
+
+/// Arranges a table of topics or partitions for terminals: the notes follow the names.
+pub(in crate::stats) fn set_note_beside_name(table: &mut Table) {
+    if let Some(position) = table.columns.iter().position(|column| column.heading.title == NOTE)
+        && let Some(after_name) = table.columns.get_mut(1..=position)
+    {
+        after_name.rotate_right(1);
+    }
 }
 
 fn mean_batch_size(volume: &Volume) -> Option<Cell> {
