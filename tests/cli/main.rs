@@ -90,6 +90,7 @@ mod memory;
 mod midstream;
 mod mistakes;
 mod names;
+mod namesakes;
 mod network;
 mod offsets;
 #[cfg(unix)]
