@@ -166,3 +166,19 @@ fn exported_messages_with_an_inferred_name_can_be_encoded() {
     assert!(json_lines(messages.clone()).iter().any(|message| message["topicInferred"] == true));
     kafkascope(&["encode", "--format", "hex"]).write_stdin(messages).assert().success();
 }
+
+#[test]
+fn a_grouping_has_one_row_for_each_topic() {
+    let arguments = ["stats", "--by", "topic,api", "--format", "json"];
+    let rows = |output: Output| {
+        let all: Vec<Value> = serde_json::from_slice(&output.stdout).unwrap();
+        let produced = all.into_iter().filter(|row| row["api"] == "Produce");
+        produced.map(|row| json!([row["topic"], row["records"], row["deleted"]])).collect::<Vec<_>>()
+    };
+    assert_eq!(rows(piped(&arguments, &late_name())), [json!(["orders", 4, false])]);
+    // The first topic gets 3 records, and the second 5.
+    let output = kafkascope(&arguments).arg(capture_path("recreated")).output().unwrap();
+    let mut found = rows(output);
+    found.sort_by_key(Value::to_string);
+    assert_eq!(found, [json!(["orders", 3, true]), json!(["orders", 5, false])]);
+}

@@ -188,7 +188,7 @@ impl<'p> LateNameCounter<'p> {
         for name in
             self.names.read(&message.layout, message.frame).iter().chain(of_session.as_deref().unwrap_or_default())
         {
-            let generation = message.topics.generation_in(cluster, name.as_bytes(), message.time);
+            let generation = message.topic_generation(cluster, name.as_bytes());
             if message.topics.known_id_in(cluster, name, generation).is_none() {
                 topics.push(OpenTopic::Name { cluster, name: name.clone(), generation });
             }

@@ -251,20 +251,26 @@ impl TopicNames {
         self.cluster = cluster;
     }
 
-    /// Which [topic](Topic::generation) a message means by a name.
+    /// Whether any name may mean another [generation](Topic::generation) than 0.
     #[inline]
-    pub fn generation(&self, name: &[u8], time: Time) -> u32 {
-        self.generation_in(self.cluster, name, time)
+    pub fn has_generations(&self) -> bool {
+        self.has_generations
     }
 
-    /// Like [`TopicNames::generation`], in any cluster.
+    /// Which [topic](Topic::generation) a name means at a time.
     #[inline]
-    pub fn generation_in(&self, cluster: ClusterKey, name: &[u8], time: Time) -> u32 {
+    pub fn generation(&self, name: &[u8], time: Time) -> u32 {
+        self.generation_in(self.cluster, name, time, None)
+    }
+
+    /// Like [`TopicNames::generation`], in any cluster. While its brokers disagree, a message means the topic of its `broker`.
+    #[inline]
+    pub fn generation_in(&self, cluster: ClusterKey, name: &[u8], time: Time, broker: Option<SocketAddr>) -> u32 {
         if !self.has_generations {
             return 0;
         }
         let Ok(name) = str::from_utf8(name) else { return 0 };
-        self.table().generation((cluster, name), time, self.version)
+        self.table().generation((cluster, name), time, broker, self.version)
     }
 
     /// The id of a topic, without looking ahead.
@@ -280,15 +286,6 @@ impl TopicNames {
     /// The cluster in which a broker has named a topic id, without looking ahead.
     pub fn cluster_of_topic(&self, id: TopicId) -> Option<ClusterKey> {
         self.table().home(id, self.version)
-    }
-
-    /// Whether a message means the topic with this id by a name. The cluster is only asked for if it matters.
-    pub fn is_id_of(&self, id: TopicId, name: &[u8], time: Time, cluster: impl FnOnce() -> ClusterKey) -> bool {
-        if self.topic(id).is_none_or(|topic| topic.name.as_bytes() != name) {
-            return false;
-        }
-        let cluster = cluster();
-        self.is_id_of_generation(id, cluster, name, self.generation_in(cluster, name, time))
     }
 
     /// Whether an id is that of one of the topics with a name.
@@ -413,7 +410,7 @@ impl TopicNames {
     /// Whether a name means a topic whose id is known, and is in the capture.
     pub fn is_in_use(&self, name: &str) -> bool {
         let (table, name) = (self.table(), (self.cluster, name));
-        let generation = table.generation(name, Time::from_nanoseconds(i64::MAX), self.version);
+        let generation = table.generation(name, Time::from_nanoseconds(i64::MAX), None, self.version);
         table.id(name, generation, self.version).is_some_and(|id| table.is_used(id))
     }
 

@@ -45,8 +45,12 @@ impl<'m> Topics<'m> {
 
     /// Starts from the id, because looking ahead for the id of each name could take the whole capture.
     fn is_name_of(self, name: &[u8], id: TopicId) -> bool {
-        self.names.is_id_of(id, name, self.time, || self.names.cluster(self.broker, self.connection))
-            || uuid_of(name) == Some(id)
+        if self.names.name(id).is_none_or(|own| own.as_bytes() != name) {
+            return uuid_of(name) == Some(id);
+        }
+        let cluster = self.names.cluster(self.broker, self.connection);
+        let generation = self.names.generation_in(cluster, name, self.time, Some(self.broker));
+        self.names.is_id_of_generation(id, cluster, name, generation)
     }
 
     pub(super) fn key(self, topic: Topic<'_>) -> TopicKey {

@@ -301,12 +301,15 @@ impl<'a, 'p> Message<'a, 'p> {
         self.topics.list(self.layout.context.session_topics?)
     }
 
+    /// Which of the topics with a name it means, if it belongs to this cluster.
+    #[inline]
+    pub fn topic_generation(&self, cluster: ClusterKey, name: &[u8]) -> u32 {
+        self.topics.generation_in(cluster, name, self.time, Some(self.broker))
+    }
+
     /// The id of the topic that it means by a name, if the messages up to it have shown that.
     pub fn topic_id(&self, name: &str) -> Option<TopicId> {
-        let id_in = |cluster| {
-            let generation = self.topics.generation_in(cluster, name.as_bytes(), self.time);
-            self.topics.known_id_in(cluster, name, generation)
-        };
+        let id_in = |cluster| self.topics.known_id_in(cluster, name, self.topic_generation(cluster, name.as_bytes()));
         // Only making sure of the cluster may take a pass over the capture.
         id_in(self.topics.known_cluster(self.broker, self.connection.0))?;
         id_in(self.topics.cluster(self.broker, self.connection.0))

@@ -29,7 +29,7 @@ use kafkascope_protocol::select::TopicIdReader;
 
 use self::batches::Batches;
 use self::coordinators::Coordinators;
-use self::lifetimes::DryRuns;
+use self::lifetimes::Creations;
 use self::pairs::Pairs;
 use super::picker::{Pick, Picker};
 use crate::stream::ConnectionId;
@@ -45,7 +45,7 @@ pub(super) struct TopicLearner<'p> {
     with_records: u64,
     batches: Batches,
     coordinators: Coordinators,
-    dry_runs: DryRuns,
+    creations: Creations,
     has_noted_broker: bool,
 }
 
@@ -108,7 +108,7 @@ impl Default for TopicLearner<'_> {
             with_records: 0,
             batches: Batches::default(),
             coordinators: Coordinators::default(),
-            dry_runs: DryRuns::default(),
+            creations: Creations::default(),
             has_noted_broker: false,
         }
     }
@@ -139,7 +139,8 @@ impl<'p> TopicLearner<'p> {
         if key == ApiKey::PRODUCE && self.batches.awaits_offsets() {
             self.batches.acknowledge(names, lesson, &partitions(picker, lesson));
         }
-        let is_dry_run = key == CREATE_TOPICS && self.dry_runs.includes(lesson);
+        let creation = if key == CREATE_TOPICS { self.creations.follow(names, lesson) } else { None };
+        let is_dry_run = creation.is_some_and(|creation| creation.is_dry_run);
         if plan.has_topic_ids() && (!is_response || self.is_new(plan, names, lesson)) {
             let evidence = match (key, is_response) {
                 _ if is_dry_run => Evidence::Stored,
@@ -154,7 +155,7 @@ impl<'p> TopicLearner<'p> {
             }
         }
         if is_response && !is_dry_run {
-            lifetimes::learn(names, key, plan, lesson);
+            lifetimes::learn(names, key, plan, lesson, creation);
         }
     }
 

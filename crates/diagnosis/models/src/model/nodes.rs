@@ -239,6 +239,7 @@ impl Nodes {
 impl Nodes {
     /// Makes one topic of those that get the same symbol.
     pub(super) fn unite(&mut self, united: impl Fn(Symbol) -> Symbol) {
+        self.followers.unite(&united);
         self.leaders.unite(united);
     }
 

@@ -57,7 +57,7 @@ impl Symbols {
     }
 
     fn generation_at(&self, topic: Symbol, time: Time) -> u32 {
-        self.topics().generation_in(self.cluster(topic), self.bytes(topic), time)
+        self.topics().generation_in(self.cluster(topic), self.bytes(topic), time, None)
     }
 
     fn lifetime_of_namesake(&self, topic: Symbol, generation: u32) -> Lifetime {

@@ -94,7 +94,7 @@ pub(crate) struct Tag {
 
 impl Tag {
     pub(super) fn of_name(message: &Message<'_, '_>, cluster: ClusterKey, topic: &[u8]) -> Self {
-        Self { cluster, generation: message.topics.generation_in(cluster, topic, message.time) }
+        Self { cluster, generation: message.topic_generation(cluster, topic) }
     }
 
     pub(super) fn pack(self) -> u32 {
@@ -370,7 +370,7 @@ impl Symbols {
     /// The first of some partitions, escaped: `orders[0,1], payments[4] and 12 more`.
     pub fn places(&self, mut places: Vec<super::Place>) -> String {
         const SHOWN: usize = 8;
-        places.small_code_sort_by_key(|(topic, number)| (self.bytes(*topic), *number));
+        places.small_code_sort_by_key(|(topic, number)| (self.bytes(*topic), *topic, *number));
         places.dedup();
         let more = places.split_off(places.len().min(SHOWN)).len();
         let topics = places.chunk_by(|one, other| one.0 == other.0).filter_map(|places| {

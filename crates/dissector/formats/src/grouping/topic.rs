@@ -30,7 +30,7 @@ impl<'a> Mention<'a> {
         // Making sure of the cluster could take a pass over the capture.
         let cluster = message.topics.known_cluster(message.broker, message.connection.0);
         let generation = match topic {
-            Topic::Name(name) => message.topics.generation_in(cluster, topic_name(name)?.as_bytes(), message.time),
+            Topic::Name(name) => message.topic_generation(cluster, topic_name(name)?.as_bytes()),
             Topic::Id(id) => match message.topics.topic(id) {
                 Some(topic) => topic.generation,
                 None => return Some(Self::Unnamed(cluster, id)),

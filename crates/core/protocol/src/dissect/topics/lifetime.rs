@@ -41,11 +41,12 @@ impl TopicNames {
         Lifetime { deleted: self.table().removal(id, self.version), ..Lifetime::default() }
     }
 
-    /// Notes that a controller has created a topic. Its id has to be [learned](TopicNames::learn) first.
-    pub fn created(&mut self, name: &[u8], time: Time) {
+    /// Notes that a controller has created a topic. Its id has to be [learned](TopicNames::learn) first. `requested` is the
+    /// [version](TopicNames::version) at the request: a topic that had the name by then is another one.
+    pub fn created(&mut self, name: &[u8], time: Time, requested: Option<u64>) {
         let Some(name) = topic_name(name) else { return };
         let name = (self.cluster, name);
-        self.change(|table, _| table.created(name, time));
+        self.change(|table, _| table.created(name, time, requested));
     }
 
     /// Notes that a controller has deleted the topic that a name means. Its id has to be learned first.

@@ -7,8 +7,8 @@ use kafkascope_base::time::Time;
 
 use super::{Evidence, TopicId};
 
-/// For this long after a creation, a broker that lists another id is taken to lag behind. By default, a controller fences a
-/// broker that it hasn't heard of for 9 s (`broker.session.timeout.ms`).
+/// Brokers are taken to disagree for at most this long. By default, a controller fences a broker that it hasn't heard from for
+/// 9 s (`broker.session.timeout.ms`).
 const MAX_LAG: i64 = 10 * Time::SECOND;
 /// The brokers of a healthy cluster know of a deletion after this time.
 const USUAL_LAG: i64 = Time::SECOND;
@@ -39,6 +39,10 @@ impl Servers {
 
     fn add(&mut self, other: Self) {
         self.0 |= other.0;
+    }
+
+    fn without(self, other: Self) -> Self {
+        Self(self.0 & !other.0)
     }
 
     fn has_any_of(self, other: Self) -> bool {
@@ -75,6 +79,8 @@ pub(super) struct Namesakes {
 struct Successor {
     from: Dated,
     generation: u32,
+    /// The brokers that have only listed the topic before it, while nothing proves which of the two is newer.
+    dissenters: Servers,
 }
 
 /// Evidence that an id has the name.
@@ -111,10 +117,14 @@ impl Namesakes {
         self.get(self.current())?.id
     }
 
-    /// The generation that the name means at a time, as far as a version knows.
-    pub(super) fn at(&self, time: Time, version: u64) -> u32 {
+    /// The generation that the name means at a time, as far as a version knows. `server` is the broker that it is sent to.
+    pub(super) fn at(&self, time: Time, version: u64, server: impl FnOnce() -> Servers) -> u32 {
         let count = self.successors.partition_point(|next| next.from.since <= version && next.from.time <= time);
-        count.checked_sub(1).and_then(|last| self.successors.get(last)).map_or(0, |next| next.generation)
+        let Some((latest, earlier)) = self.successors.get(..count).and_then(<[_]>::split_last) else { return 0 };
+        if time.since(latest.from.time) < MAX_LAG && latest.dissenters.has_any_of(server()) {
+            return earlier.last().map_or(0, |former| former.generation);
+        }
+        latest.generation
     }
 
     pub(super) fn predecessor(&self, generation: u32, version: u64) -> Option<u32> {
@@ -136,7 +146,7 @@ impl Namesakes {
     pub(super) fn is_replaced(&self, generation: u32, version: u64) -> bool {
         let replaced_since = self.get(generation).and_then(|topic| topic.replaced_since);
         replaced_since.is_some_and(|since| since <= version)
-            && self.at(Time::from_nanoseconds(i64::MAX), version) != generation
+            && self.at(Time::from_nanoseconds(i64::MAX), version, Servers::default) != generation
     }
 
     /// Adds a topic that the name doesn't mean.
@@ -148,12 +158,31 @@ impl Namesakes {
     /// Makes the name mean another generation.
     pub(super) fn pass_to(&mut self, generation: u32, from: Dated) {
         let former = self.current();
+        let is_open = |topic: &&Generation| !topic.is_outdated && topic.deleted.is_none();
+        let dissenters = self.get(former).filter(is_open).map(|topic| topic.listed_by).unwrap_or_default();
+        let dissenters = dissenters.without(self.get(generation).map(|topic| topic.listed_by).unwrap_or_default());
         self.note_replaced(former, from.since);
         if let Some(topic) = self.get_mut(generation) {
             topic.predecessor.get_or_insert((former, from.since));
         }
         let time = self.successors.last().map_or(from.time, |last| last.from.time.max(from.time));
-        self.successors.push(Successor { from: Dated { time, ..from }, generation });
+        self.successors.push(Successor { from: Dated { time, ..from }, generation, dissenters });
+    }
+
+    /// Whether a broker has listed the topic before the current one, and not the current one.
+    pub(super) fn is_dissenter(&self, server: Servers) -> bool {
+        self.successors.last().is_some_and(|latest| latest.dissenters.has_any_of(server))
+    }
+
+    /// Notes that a [dissenter](Namesakes::is_dissenter) has listed the current topic, which proves that to be the newer one.
+    pub(super) fn end_dissent(&mut self, from: Dated) {
+        let Some((&latest, earlier)) = self.successors.split_last() else { return };
+        let former = earlier.last().map_or(0, |former| former.generation);
+        if let Some(topic) = self.get_mut(former) {
+            topic.is_outdated = true;
+        }
+        let from = Dated { time: latest.from.time.max(from.time), ..from };
+        self.successors.push(Successor { from, dissenters: Servers::default(), ..latest });
     }
 
     pub(super) fn note_replaced(&mut self, generation: u32, version: u64) {
@@ -167,6 +196,17 @@ impl Namesakes {
         let former = self.get_mut(self.current()).map(std::mem::take).unwrap_or_default();
         self.generations.push(former);
         self.generations.len() as u32 - 1
+    }
+
+    /// Notes a claim if it changes neither a topic nor what the name means. Returns whether it did.
+    pub(super) fn absorb_repetition(&mut self, claim: Claim) -> bool {
+        let Some(generation) = claim.generation else { return false };
+        let is_news =
+            if generation == self.current() { self.is_dissenter(claim.server) } else { self.yields_to(claim) };
+        if !is_news {
+            self.note_listing(generation, claim.server);
+        }
+        !is_news
     }
 
     /// Whether a claim takes the name from the topic that it means now, which has another id.
@@ -186,6 +226,13 @@ impl Namesakes {
                 let is_new = holder.created.is_some_and(|created| time.since(created.time) < MAX_LAG);
                 holder.deleted.is_some() || !is_new
             }
+        }
+    }
+
+    /// Notes that the current topic doesn't exist any more, because another one with its name was created.
+    pub(super) fn note_outdated(&mut self) {
+        if let Some(holder) = self.get_mut(self.current()) {
+            holder.is_outdated = true;
         }
     }
 

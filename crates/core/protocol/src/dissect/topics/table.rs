@@ -126,8 +126,12 @@ impl Table {
         Some((entry.cluster?, entry.topic.generation))
     }
 
-    pub(super) fn generation(&self, name: Scoped<'_>, time: Time, version: u64) -> u32 {
-        self.namesakes(name).map_or(0, |topics| topics.at(time, version))
+    pub(super) fn generation(&self, name: Scoped<'_>, time: Time, broker: Option<SocketAddr>, version: u64) -> u32 {
+        let server = || {
+            let number = self.listing_servers.iter().position(|known| Some(*known) == broker);
+            number.map(Servers::one).unwrap_or_default()
+        };
+        self.namesakes(name).map_or(0, |topics| topics.at(time, version, server))
     }
 
     pub(super) fn id(&self, name: Scoped<'_>, generation: u32, version: u64) -> Option<TopicId> {
@@ -279,15 +283,13 @@ impl Table {
         let was_used = known.is_some_and(|entry| entry.is_used);
         let basis = known.map_or(Basis::Given, |entry| entry.basis).max(Basis::of(evidence));
 
-        // Brokers and batches repeat what is known all the time, which must not make versions.
         let claim = Claim { evidence, server, generation: own };
-        if let Some(generation) = own
-            && was_used
-            && (was_at_home || !evidence.is_current())
+        let is_entry_final = was_used && (was_at_home || !evidence.is_current());
+        // Brokers and batches repeat what is known all the time, which must not make versions.
+        if is_entry_final
             && let Some(topics) = self.names.get_mut(&cluster).and_then(|names| names.get_mut(name))
-            && (generation == topics.current() || !topics.yields_to(claim))
+            && topics.absorb_repetition(claim)
         {
-            topics.note_listing(generation, server);
             return;
         }
 
@@ -310,6 +312,11 @@ impl Table {
     fn choose_generation(&mut self, topics: &mut Namesakes, scoped: Scoped<'_>, claim: Claim) -> u32 {
         let current = topics.current();
         if claim.generation == Some(current) {
+            if topics.is_dissenter(claim.server)
+                && let Some(time) = claim.evidence.time()
+            {
+                topics.end_dissent(Dated { since: self.version() + 1, time });
+            }
             return current;
         }
         let is_current = claim.evidence.is_current();
@@ -435,9 +442,15 @@ impl Table {
         }
     }
 
-    pub(super) fn created(&mut self, scoped: Scoped<'_>, time: Time) {
+    /// `requested` is the version at the request for the creation, if that was captured.
+    pub(super) fn created(&mut self, scoped: Scoped<'_>, time: Time, requested: Option<u64>) {
+        let had_topic = requested.is_some_and(|version| self.existed_in(scoped, version));
         self.change_namesakes(scoped, |table, topics| {
-            if topics.is_deleted() {
+            // A name can only be taken once, so the capture must lack a deletion.
+            if had_topic {
+                topics.note_outdated();
+            }
+            if had_topic || topics.is_deleted() {
                 table.succeed(topics, None, time);
             }
             let since = table.next_version();
@@ -445,6 +458,13 @@ impl Table {
                 topic.created.get_or_insert(Dated { since, time });
             }
         });
+    }
+
+    /// Whether an earlier version has known the topic that a name means now to exist.
+    fn existed_in(&self, name: Scoped<'_>, version: u64) -> bool {
+        let Some(current) = self.namesakes(name).map(Namesakes::current) else { return false };
+        self.lifetime(name, current, version).created.is_some()
+            || self.id(name, current, version).is_some_and(|id| self.is_used(id))
     }
 
     pub(super) fn deleted(&mut self, scoped: Scoped<'_>, time: Time) {
@@ -489,7 +509,7 @@ impl Table {
         if !exists {
             topics.note_denial(server);
         } else if topics.is_back(server, time) {
-            self.created(scoped, time);
+            self.created(scoped, time, None);
         }
     }
 

@@ -119,11 +119,39 @@ fn the_newest_id_keeps_the_name_in_any_order() {
 fn a_lagging_broker_does_not_take_the_name_from_a_topic_that_was_just_created() {
     let mut names = TopicNames::default();
     names.learn(id(2), b"orders", Evidence::Controller(at(1)));
-    names.created(b"orders", at(1));
+    names.created(b"orders", at(1), None);
     names.learn(id(1), b"orders", listed(2, 2));
     assert_eq!(meant(&names, "orders", at(3)), Some(id(2)));
     assert_eq!(lifetime(&names, 2), Lifetime { created: Some(at(1)), deleted: None, is_replaced: false });
     assert!(lifetime(&names, 1).is_deleted());
+}
+
+#[test]
+fn while_brokers_disagree_a_name_means_the_topic_of_its_broker() {
+    let mut names = TopicNames::default();
+    let meant_at = |names: &TopicNames, seconds| {
+        [1, 2].map(|number| names.generation_in(ClusterKey::FIRST, b"orders", at(seconds), Some(broker(number))))
+    };
+    names.learn(id(1), b"orders", listed(1, 1));
+    names.learn(id(2), b"orders", listed(2, 2));
+    assert_eq!([meant_at(&names, 3), meant_at(&names, 60)], [[0, 1], [1, 1]]);
+    names.learn(id(2), b"orders", listed(1, 4));
+    assert_eq!([meant_at(&names, 3), meant_at(&names, 4)], [[0, 1], [1, 1]]);
+}
+
+#[test]
+fn a_creation_shows_that_an_earlier_topic_with_the_name_is_deleted() {
+    let mut names = TopicNames::default();
+    names.learn(id(1), b"orders", listed(1, 1));
+    let requested = Some(names.version());
+    // The second response is that of a proxy.
+    names.created(b"orders", at(2), requested);
+    names.created(b"orders", at(2), requested);
+    names.learn(id(2), b"orders", listed(2, 3));
+    assert_eq!(
+        [1, 2].map(|number| (generation(&names, number), lifetime(&names, number).is_deleted())),
+        [(0, true), (1, false)]
+    );
 }
 
 #[test]
@@ -133,7 +161,7 @@ fn a_deleted_topic_stays_deleted() {
     let before = names.clone();
     names.deleted(b"orders", at(2));
     names.learn(id(1), b"orders", listed(2, 3));
-    names.created(b"orders", at(4));
+    names.created(b"orders", at(4), None);
     names.learn(id(1), b"orders", listed(2, 5));
     assert_eq!(meant(&names, "orders", at(6)), None);
     assert_eq!(lifetime(&names, 1), Lifetime { created: None, deleted: Some(at(2)), is_replaced: true });
@@ -194,10 +222,10 @@ fn an_inference_only_names_what_nothing_else_does() {
 #[test]
 fn deletion_and_creation_make_a_second_topic_without_ids() {
     let mut names = TopicNames::default();
-    names.created(b"orders", at(1));
+    names.created(b"orders", at(1), None);
     names.deleted(b"orders", at(2));
     assert_eq!(names.generation(b"orders", at(9)), 0);
-    names.created(b"orders", at(5));
+    names.created(b"orders", at(5), None);
     names.learn(id(1), b"orders", listed(1, 6));
     assert_eq!([4, 5].map(|time| meant(&names, "orders", at(time))), [None, Some(id(1))]);
 }
@@ -281,7 +309,7 @@ fn a_name_follows_its_server_to_another_cluster() {
     let second = names.add_cluster(b"b");
     names.prove_cluster(server, 1, second);
     let found =
-        [first, second].map(|it| (names.generation_in(it, b"orders", at(3)), names.known_id_in(it, "orders", 0)));
+        [first, second].map(|it| (names.generation_in(it, b"orders", at(3), None), names.known_id_in(it, "orders", 0)));
     assert_eq!(found, [(0, Some(id(1))), (0, Some(id(2)))]);
 }
 

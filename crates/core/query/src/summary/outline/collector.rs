@@ -208,6 +208,10 @@ impl PhraseCollector<'_, '_, '_> {
         if is_ok && outline.phrases.is_empty() {
             outline.phrase().words("ok").end();
         }
+        if message.topics.has_generations() {
+            let cluster = message.topics.known_cluster(message.broker, message.connection.0);
+            outline.add_generations(|name| message.topic_generation(cluster, name.as_bytes()));
+        }
     }
 
     fn add_pieces(&mut self, frame: &Frame<'_, OutlineSlot>, is_complete: bool) {

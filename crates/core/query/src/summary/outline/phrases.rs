@@ -3,6 +3,7 @@
 use std::hash::{BuildHasher, Hash, Hasher};
 use std::ops::Range;
 
+use foldhash::HashMap;
 use foldhash::quality::FixedState;
 
 use crate::summary::sense::Sense;
@@ -45,7 +46,7 @@ pub struct Phrase {
 /// A partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Place {
-    /// The [`hash_of`] the topic's name.
+    /// The [`hash_of`] the topic's name, plus its generation.
     pub topic: u64,
     pub partition: i64,
 }
@@ -132,6 +133,24 @@ impl Outline {
     #[inline]
     pub(super) fn store(&mut self, text: &str) -> Text {
         self.write(|out| out.push_str(text))
+    }
+
+    /// Gives the topics with one name different places, because their offsets have nothing to do with each other.
+    #[cold]
+    pub(super) fn add_generations(&mut self, generation_of: impl Fn(&str) -> u32) {
+        let mut generations = HashMap::default();
+        let in_phrases = self.terms.iter().filter_map(|term| match term {
+            Term::Text(Sense::Topic, text) => Some(*text),
+            _ => None,
+        });
+        for text in in_phrases.chain(self.watermarks.iter().map(|watermark| watermark.topic)) {
+            let name = self.text(text);
+            generations.entry(hash_of(name)).or_insert_with(|| generation_of(name));
+        }
+        let of_phrases = self.phrases.iter_mut().filter_map(|phrase| phrase.place.as_mut());
+        for place in of_phrases.chain(self.watermarks.iter_mut().map(|watermark| &mut watermark.place)) {
+            place.topic = place.topic.wrapping_add(generations.get(&place.topic).copied().unwrap_or(0).into());
+        }
     }
 
     /// Makes a phrase of the terms from a position on.

@@ -13,13 +13,19 @@ const NONE: i64 = 0;
 const UNKNOWN_TOPIC_OR_PARTITION: i64 = 3;
 const LEADER_NOT_AVAILABLE: i64 = 5;
 
-/// Learns from a response, whose ids have been learned before.
+/// Learns from a response, whose ids have been learned before. `creation` is its request, if that is for one.
 #[inline]
-pub(super) fn learn(names: &mut TopicNames, key: ApiKey, plan: &Plan, lesson: &Lesson<'_, '_>) {
+pub(super) fn learn(
+    names: &mut TopicNames,
+    key: ApiKey,
+    plan: &Plan,
+    lesson: &Lesson<'_, '_>,
+    creation: Option<Creation>,
+) {
     let Lesson { time, broker, .. } = *lesson;
     match key {
         CREATE_TOPICS | DELETE_TOPICS => each_topic(lesson, &mut |name, error| match (key, error) {
-            (CREATE_TOPICS, NONE) => names.created(name, time),
+            (CREATE_TOPICS, NONE) => names.created(name, time, creation.map(|creation| creation.version)),
             (DELETE_TOPICS, NONE) => names.deleted(name, time),
             _ => {}
         }),
@@ -70,31 +76,39 @@ impl<'p> Visitor<'p> for TopicResults<'_> {
     }
 }
 
-/// The latest `CreateTopics` requests that only validate. Their responses look like creations, with ids that no topic gets.
+/// The latest `CreateTopics` requests without a response.
 #[derive(Debug, Default)]
-pub(super) struct DryRuns(VecDeque<(ConnectionId, i32)>);
+pub(super) struct Creations(VecDeque<Creation>);
 
-const MAX_DRY_RUNS: usize = 64;
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Creation {
+    connection: ConnectionId,
+    correlation: i32,
+    /// The version of the names at the request.
+    version: u64,
+    /// It only validates. Its response looks like a creation, with ids that no topic gets.
+    pub(super) is_dry_run: bool,
+}
 
-impl DryRuns {
-    /// Follows a message of that API. Returns whether it belongs to a dry run.
-    pub(super) fn includes(&mut self, lesson: &Lesson<'_, '_>) -> bool {
+const MAX_CREATIONS: usize = 64;
+
+impl Creations {
+    /// Follows a message of that API. For a response, returns its request.
+    pub(super) fn follow(&mut self, names: &TopicNames, lesson: &Lesson<'_, '_>) -> Option<Creation> {
+        let connection = lesson.connection;
         if lesson.layout.side == Side::Response {
-            let exchange = wire::frame::correlation_id(lesson.frame).map(|id| (lesson.connection, id));
-            let position = self.0.iter().position(|request| Some(*request) == exchange);
-            return position.and_then(|position| self.0.remove(position)).is_some();
+            let correlation = wire::frame::correlation_id(lesson.frame)?;
+            let is_own = |request: &Creation| request.connection == connection && request.correlation == correlation;
+            return self.0.remove(self.0.iter().position(is_own)?);
         }
-        let mut validates_only = ValidateOnly(false);
-        dissect::<dyn Visitor>(lesson.layout, lesson.frame, &mut validates_only);
-        if validates_only.0
-            && let Some((.., correlation)) = wire::frame::request_start(lesson.frame)
-        {
-            if self.0.len() == MAX_DRY_RUNS {
-                self.0.pop_front();
-            }
-            self.0.push_back((lesson.connection, correlation));
+        let (.., correlation) = wire::frame::request_start(lesson.frame)?;
+        let mut validate_only = ValidateOnly(false);
+        dissect::<dyn Visitor>(lesson.layout, lesson.frame, &mut validate_only);
+        if self.0.len() == MAX_CREATIONS {
+            self.0.pop_front();
         }
-        validates_only.0
+        self.0.push_back(Creation { connection, correlation, version: names.version(), is_dry_run: validate_only.0 });
+        None
     }
 }
 

@@ -8,7 +8,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
 use crate::model::{Aspect, Connections, Coverage, Moment, Offset, Peers, Point, Tally, Track};
-use crate::observation::{Field, Observation, Place, Reference, Row};
+use crate::observation::{Field, Observation, Place, Reference, Row, Symbol};
 
 const MAX_REPLICAS: usize = 1 << 17;
 /// Twice the default of `replica.fetch.wait.max.ms`, for which a leader holds even a fetch that gets no records.
@@ -63,6 +63,13 @@ impl Followers {
 
     pub(super) fn has_overflowed(&self) -> bool {
         self.fetchers.has_overflowed() || self.replicas.has_overflowed() || self.divergences.has_overflowed()
+    }
+
+    /// Makes one topic of those that get the same symbol. Each replica keeps its later progress.
+    pub(super) fn unite(&mut self, united: impl Fn(Symbol) -> Symbol) {
+        let united_replica =
+            |Replica { node, place: (topic, number) }| Replica { node, place: (united(topic), number) };
+        self.replicas.rekey(united_replica, |kept, later| *kept = later);
     }
 
     /// Adds a message of a replica.

@@ -85,6 +85,10 @@ pub fn followers(models: &Models) -> Vec<Follower> {
         let Some(&(key, last_response)) = by_connection.get(&progress.connection) else { continue };
         let Some(follower) = followers.get_mut(&key) else { continue };
         follower.partitions += 1;
+        let (topic, _) = replica.place;
+        if models.is_gone(topic) {
+            continue;
+        }
         follower.add_starvation(replica.place, progress, last_response);
         // The last word of a follower that has gone says nothing about the end of the capture.
         if is_still_fetching(models, progress.connection, last_response) {
