@@ -274,9 +274,9 @@ fn a_lagging_broker_changes_nothing_in_the_new_topic() {
         assert_eq!(flow(&description, false)["partition_count"], 3);
         assert_eq!(column(&description["replicas"], "partition"), json!([0, 1, 2]));
 
-        // Only partition 0 has records.
-        let text = script.text(&["describe", "--topic", "orders"]);
-        assert!(text.contains("orders[2] 1") && !text.contains("orders[3]"), "{text}");
+        // Only partition 0 has records. Rows only name their topic if clients have also asked for the other one.
+        let text = script.text(&["describe", "--topic", "orders"]).replace("orders[", "").replace(']', "");
+        assert!(text.contains("text 14 B 1 1 2 1 Client"), "{text}");
     }
 }
 

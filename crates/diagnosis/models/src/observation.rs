@@ -27,6 +27,7 @@ use std::hash::BuildHasher;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use foldhash::HashMap;
 use foldhash::quality::FixedState;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{ClusterKey, Fault, RecordsOverview, Span};
@@ -457,6 +458,22 @@ impl<'p> Observation<'p> {
         rename_facts(&mut self.facts);
         for repaired in &mut self.repaired {
             rename_facts(&mut repaired.facts);
+        }
+    }
+
+    /// A topic id may get its name between a request and the response. The models join the two by their partitions, so the
+    /// response takes the symbols of its request.
+    pub(crate) fn adopt_topics_of(&mut self, request: &Self, names: &Symbols) {
+        let asked = request.rows_with(Field::Topic).filter_map(|(_, topic)| topic.name());
+        let ids_by_name: HashMap<Symbol, Symbol> =
+            asked.map(|topic| (names.united(topic), topic)).filter(|(name, id)| name != id).collect();
+        if ids_by_name.is_empty() {
+            return;
+        }
+        for fact in self.facts.iter_mut().filter(|fact| fact.field == Field::Topic) {
+            if let FactValue::Name(name) = &mut fact.value {
+                *name = ids_by_name.get(name).copied().unwrap_or(*name);
+            }
         }
     }
 

@@ -12,7 +12,7 @@ use kafkascope_query::history::{BatchHistory, Role};
 
 use super::queue::{OpenBatch, Queue, Source, TransactionKey};
 use crate::model::{Ending, Listener, Models, Offset, Partitions, Sign, TransactionMarker, endings};
-use crate::observation::{Batch, Field, Observation, Place, Symbols};
+use crate::observation::{Batch, Field, Observation, Place};
 
 /// The value of `isolation.level=read_committed` on the wire.
 const READ_COMMITTED: i64 = 1;
@@ -37,7 +37,7 @@ impl<'p> Listener<'p> for Annotator<'_, 'p> {
         }
         match (exchange.request(), exchange.response()) {
             (Some(request), _) if request.key == Some(ApiKey::PRODUCE) => {
-                self.add_produce_outcome(request, exchange, &models.names);
+                self.add_produce_outcome(request, exchange);
             }
             (request, Some(response)) => self.add_fetched(request, response, &models.partitions),
             (_, None) => {}
@@ -47,28 +47,17 @@ impl<'p> Listener<'p> for Annotator<'_, 'p> {
 
 impl Annotator<'_, '_> {
     /// Gives each batch of a Produce request its offset or error.
-    fn add_produce_outcome(
-        &mut self,
-        request: &Observation<'_>,
-        exchange: &Exchange<Observation<'_>>,
-        names: &Symbols,
-    ) {
+    fn add_produce_outcome(&mut self, request: &Observation<'_>, exchange: &Exchange<Observation<'_>>) {
         let Some(waiting) = self.queue.message(request.index) else { return };
         waiting.awaits_response = false;
         waiting.kept.history.resends = exchange.resends.map(|resend| resend.request);
 
         let Some(response) = exchange.response() else { return };
-        // A topic id may have got its name between the request and the response.
-        let united = |(topic, partition): Place| (names.united(topic), partition);
-        let assigned: HashMap<Place, Offset> =
-            Partitions::assigned_offsets(response).map(|(place, offset)| (united(place), offset)).collect();
-        let errors: HashMap<Place, i64> = response
-            .rows_with(Field::Error)
-            .filter_map(|(row, error)| Some((united(row.place()?), error.int())))
-            .collect();
+        let assigned: HashMap<Place, Offset> = Partitions::assigned_offsets(response).collect();
+        let errors: HashMap<Place, i64> =
+            response.rows_with(Field::Error).filter_map(|(row, error)| Some((row.place()?, error.int()))).collect();
         let mut histories = waiting.kept.history.batches.iter_mut();
         for (row, place) in request.partitions() {
-            let place = united(place);
             for (batch, history) in row.batches().iter().zip(&mut histories) {
                 history.offset = assigned.get(&place).and_then(|base| base.get().checked_add(batch.offset));
                 history.error = errors.get(&place).copied();

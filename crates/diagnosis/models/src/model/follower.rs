@@ -98,7 +98,12 @@ impl<'p> Follower<'p> {
                 Item::Event(event) => self.exchanges.event(&event),
                 Item::Comment(_) => {}
             }
-            while let Some(exchange) = self.exchanges.pop() {
+            while let Some(mut exchange) = self.exchanges.pop() {
+                if self.models.names.has_late_topics()
+                    && let (Some(request), Some(response)) = (&exchange.request, &mut exchange.response)
+                {
+                    response.data.adopt_topics_of(&request.data, &self.models.names);
+                }
                 if !exchange.is_forwarded() {
                     self.models.exchange(&exchange, self.needs);
                 } else if self.needs.connections {

@@ -253,6 +253,10 @@ impl Symbols {
         all.filter(|(topic, successor)| topic != successor).collect()
     }
 
+    pub(crate) fn has_late_topics(&self) -> bool {
+        !self.late.is_empty()
+    }
+
     /// The successor of a topic, or the topic itself.
     pub fn united(&self, topic: Symbol) -> Symbol {
         let Some(late) = self.late.get(&topic) else { return topic };
