@@ -95,7 +95,8 @@ pub(crate) use skip::Skipper;
 pub use token::{MAX_TOKEN, jwt_json, sasl_name};
 pub use topics::{
     BrokerIdentity, ClusterKey, Contradiction, Evidence, Inference, Inferences, LateNames, Lifetime, LookAhead,
-    MAX_TOPICS, NameHistory, Topic, TopicId, TopicList, TopicNames, topic_name, uuid_of, uuid_text, write_uuid,
+    MAX_TOPICS, NameHistory, Topic, TopicId, TopicList, TopicNames, ends_topic, has_topic, topic_name, uuid_of,
+    uuid_text, write_uuid,
 };
 pub use tree::{Children, Node, NodeKind, Tree, TreeMemory};
 pub use validate::{Carrier, Flaw, Gravity, ReadRecord, Validation, Validator, validate};

@@ -43,6 +43,8 @@ pub struct TopicNames {
     version: u64,
     /// Some name has had several topics.
     has_generations: bool,
+    /// See [`TopicNames::has_deletions`].
+    has_deletions: bool,
     /// Some given id hasn't been [seen](TopicNames::see) in a message.
     has_unseen_ids: bool,
     /// The cluster in which names are learned and looked up.
@@ -396,6 +398,7 @@ impl TopicNames {
         change(Arc::make_mut(&mut table), &mut self.shared.report.lock().unwrap_or_else(PoisonError::into_inner));
         self.version = table.version();
         self.has_generations = table.has_generations;
+        self.has_deletions = table.has_deletions;
         self.has_unseen_ids = table.unseen_ids > 0;
     }
 
@@ -499,10 +502,20 @@ fn write<T>(lock: &RwLock<T>) -> RwLockWriteGuard<'_, T> {
     lock.write().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Whether no name or id of a topic can have a character.
+#[inline]
+pub fn ends_topic(letter: char) -> bool {
+    !letter.is_ascii_alphanumeric() && !matches!(letter, '.' | '_' | '-')
+}
+
+/// Whether a text such as `orders[0]: 1 record` has a topic's name as a whole word.
+pub fn has_topic(text: &str, name: &str) -> bool {
+    text.split(ends_topic).any(|word| word == name)
+}
+
 /// Returns the name if Kafka allows it.
 pub fn topic_name(bytes: &[u8]) -> Option<&str> {
-    let is_legal = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
-    let fits = (1..=MAX_NAME).contains(&bytes.len()) && bytes.iter().all(is_legal);
+    let fits = (1..=MAX_NAME).contains(&bytes.len()) && !bytes.iter().copied().map(char::from).any(ends_topic);
     if fits { str::from_utf8(bytes).ok() } else { None }
 }
 

@@ -14,6 +14,8 @@ pub(super) enum Pick {
     ForgottenTopic,
     ForgottenPartition,
     Records,
+    /// The error code of a partition in a Produce response.
+    ProduceError,
     BaseOffset,
     HighWatermark,
     LastStableOffset,
@@ -66,6 +68,7 @@ fn pick(field: &Field, is_array: bool) -> Option<Pick> {
         (_, "LastStableOffset") => Pick::LastStableOffset,
         (_, "ReplicaId") => Pick::ReplicaId,
         (_, "SessionEpoch") => Pick::SessionEpoch,
+        _ if *field.path == *"ProduceResponse.Responses.PartitionResponses.ErrorCode" => Pick::ProduceError,
         _ if matches!(&*field.path, "JoinGroupResponse.ErrorCode" | "SyncGroupResponse.ErrorCode") => Pick::GroupError,
         _ => return None,
     })

@@ -131,6 +131,9 @@ impl<'p> TopicLearner<'p> {
                 names.see(*id, time);
             }
         }
+        if is_response && names.has_deletions() {
+            lifetimes::learn_from_records(names, picker, plan, lesson);
+        }
         if plan.has_records() {
             self.records(names, catalog, picker, lesson);
             return;
@@ -235,6 +238,7 @@ fn infer_name(names: &mut TopicNames, id: TopicId, name: &[u8], time: Time) -> b
 fn partitions<'a, 'p>(picker: &mut Picker<'p>, lesson: &Lesson<'a, 'p>) -> Vec<Carried<'a>> {
     const USUAL: usize = 16;
     let (mut topic, mut partition, mut found) = (None, -1, Vec::with_capacity(USUAL));
+    let mut is_refused = false;
     let outcome = picker.read(lesson.layout, lesson.frame, &mut |pick, value, span| match (pick, value) {
         (Pick::Topic, Value::String(name)) => {
             topic = name.map(|name| TopicRef::Name(contents(lesson.frame, span, name.len())));
@@ -245,7 +249,9 @@ fn partitions<'a, 'p>(picker: &mut Picker<'p>, lesson: &Lesson<'a, 'p>) -> Vec<C
             let records = contents(lesson.frame, span, records.len());
             found.extend(topic.map(|topic| Carried { topic, partition, records, base_offset: -1 }));
         }
+        (Pick::ProduceError, Value::Int(code)) => is_refused = code != 0,
         (Pick::BaseOffset, Value::Int(base_offset)) => {
+            let base_offset = if is_refused { -1 } else { base_offset };
             found.extend(topic.map(|topic| Carried { topic, partition, records: &[], base_offset }));
         }
         _ => {}

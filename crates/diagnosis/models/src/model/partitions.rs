@@ -182,7 +182,7 @@ impl Partitions {
         match (response.key, request) {
             (Some(ApiKey::PRODUCE), Some(request)) => self.produce_response(request, response, needs),
             (Some(ApiKey::FETCH | ApiKey::SHARE_FETCH), _) => self.fetch_response(request, response, needs),
-            (Some(ApiKey::LIST_OFFSETS), Some(request)) => self.list_offsets_response(request, response, needs),
+            (Some(ApiKey::LIST_OFFSETS), Some(request)) => self.list_offsets_response(request, response, names, needs),
             (Some(ApiKey::OFFSET_COMMIT | ApiKey::TXN_OFFSET_COMMIT), Some(request)) => {
                 self.commit_response(request, response, names);
             }
@@ -364,7 +364,13 @@ impl Partitions {
         }
     }
 
-    fn list_offsets_response(&mut self, request: &Observation<'_>, response: &Observation<'_>, needs: Needs) {
+    fn list_offsets_response(
+        &mut self,
+        request: &Observation<'_>,
+        response: &Observation<'_>,
+        names: &Symbols,
+        needs: Needs,
+    ) {
         // Replicas get the end of the leader's log instead of the high watermark.
         if request.is_replication {
             return;
@@ -373,8 +379,9 @@ impl Partitions {
         let gets_stable_offset = is_read_committed(request);
         for (row, offset) in response.rows_with(Field::Offset) {
             let Some(place) = row.place() else { continue };
+            let (topic, _) = place;
             let offset = Offset::new(offset.int());
-            if !offset.is_valid() {
+            if !offset.is_valid() || names.is_ambiguous(topic) {
                 continue;
             }
             match asked.get(&place) {
@@ -408,7 +415,7 @@ impl Partitions {
     }
 
     fn add_commits(&mut self, commits: impl Iterator<Item = Commit>, names: &Symbols) {
-        let has_deleted_topics = names.topics().turnovers() > 0;
+        let has_namesakes = names.topics().turnovers() > 0;
         for commit in commits {
             // Statistics list a partition even if the capture only has its commits.
             let (_, partition) = self.partitions.row(commit.place);
@@ -418,7 +425,7 @@ impl Partitions {
                 partition.is_used = true;
             }
             let end = self.get(commit.place).and_then(|partition| partition.end_for_consumer_at(commit.offset));
-            if has_deleted_topics && self.may_be_of_namesake(&commit, names) {
+            if has_namesakes && self.may_be_of_namesake(&commit, names) {
                 self.commits.set_aside(&commit);
             } else {
                 self.commits.add(&commit, end);
@@ -430,7 +437,7 @@ impl Partitions {
     /// that consumers still have from a deleted topic as soon as its name exists again.
     fn may_be_of_namesake(&self, commit: &Commit, names: &Symbols) -> bool {
         let (topic, _) = commit.place;
-        if names.lifetime(topic).deleted.is_some_and(|deleted| deleted < commit.time()) {
+        if names.is_ambiguous(topic) || names.lifetime(topic).deleted.is_some_and(|deleted| deleted < commit.time()) {
             return true;
         }
         let known_end = self.get(commit.place).and_then(Partition::end).unwrap_or(Offset::ZERO);

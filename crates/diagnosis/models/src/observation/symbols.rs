@@ -325,6 +325,12 @@ impl Symbols {
         Some(self.topics.lifetime(cluster, name, generation))
     }
 
+    /// Whether messages with the name of a topic may mean another one.
+    pub(crate) fn is_ambiguous(&self, topic: Symbol) -> bool {
+        let is_ambiguous = |generation| self.topics.is_ambiguous(self.cluster(topic), self.bytes(topic), generation);
+        self.topics.turnovers() > 0 && self.generation(topic).is_some_and(is_ambiguous)
+    }
+
     /// Whether a topic doesn't exist any more. A newer one may have its name.
     pub fn is_deleted(&self, topic: Symbol) -> bool {
         self.lifetime(topic).is_deleted()

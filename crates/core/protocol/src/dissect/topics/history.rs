@@ -42,6 +42,7 @@ impl TopicNames {
         }
         *write(&self.shared.table) = Arc::clone(&table);
         self.has_generations = table.has_generations;
+        self.has_deletions = table.has_deletions;
         drop(table);
         Some(history)
     }

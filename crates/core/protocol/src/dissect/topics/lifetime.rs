@@ -36,6 +36,12 @@ impl TopicNames {
         self.table().predecessor((cluster, str::from_utf8(name).ok()?), generation, self.version)
     }
 
+    /// Whether messages that give this topic by name may mean another one: the capture uses two ids that were given the name,
+    /// and no broker has said which of them has it.
+    pub fn is_ambiguous(&self, cluster: ClusterKey, name: &[u8], generation: u32) -> bool {
+        str::from_utf8(name).is_ok_and(|name| self.table().is_ambiguous((cluster, name), generation, self.version))
+    }
+
     /// The lifetime of a topic without a name. Only the metadata log can show its deletion.
     pub fn lifetime_of_id(&self, id: TopicId) -> Lifetime {
         Lifetime { deleted: self.table().removal(id, self.version), ..Lifetime::default() }
@@ -62,8 +68,9 @@ impl TopicNames {
     }
 
     /// Whether any topic was deleted, so that [`TopicNames::listed_without_id`] may have an effect.
+    #[inline]
     pub fn has_deletions(&self) -> bool {
-        self.table().has_deletions
+        self.has_deletions
     }
 
     /// Notes whether a broker says that a name `exists`, in a response without ids. A client may have created a deleted
@@ -71,10 +78,12 @@ impl TopicNames {
     pub fn listed_without_id(&mut self, name: &[u8], exists: bool, server: SocketAddr, time: Time) {
         let Some(name) = topic_name(name) else { return };
         let name = (self.cluster, name);
-        self.change(|table, _| table.listed_without_id(name, exists, server, time));
+        if self.table().is_deleted(name) {
+            self.change(|table, _| table.listed_without_id(name, exists, server, time));
+        }
     }
 
-    /// How often a name has passed to another topic, or lost its topic. A repeated response may mean more after that.
+    /// How often a name has passed to another topic, lost its topic or got a second one. A repeated response may mean more after that.
     pub fn turnovers(&self) -> u64 {
         self.table().turnovers
     }

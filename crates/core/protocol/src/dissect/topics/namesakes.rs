@@ -73,6 +73,8 @@ pub(super) struct Namesakes {
     generations: Vec<Generation>,
     /// The name means generation 0 until the first successor.
     successors: Vec<Successor>,
+    /// The version from which on messages have had two ids that were given the name, in an unknown order.
+    pub(super) rivals_since: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -95,7 +97,7 @@ pub(super) struct Claim {
 
 impl Default for Namesakes {
     fn default() -> Self {
-        Self { generations: vec![Generation::default()], successors: Vec::new() }
+        Self { generations: vec![Generation::default()], successors: Vec::new(), rivals_since: None }
     }
 }
 

@@ -153,6 +153,12 @@ impl Table {
         self.namesakes(name)?.predecessor(generation, version)
     }
 
+    pub(super) fn is_ambiguous(&self, name: Scoped<'_>, generation: u32, version: u64) -> bool {
+        let rivals_since = self.namesakes(name).and_then(|topics| topics.rivals_since);
+        let is_stated = || self.id(name, generation, version).is_none_or(|id| self.home(id, version).is_some());
+        rivals_since.is_some_and(|since| since <= version) && !is_stated()
+    }
+
     pub(super) fn removal(&self, id: TopicId, version: u64) -> Option<Time> {
         self.removals.get(&id)?.known_in(version)
     }
@@ -265,7 +271,11 @@ impl Table {
             (Some((holder, entry)), _) if !entry.is_used => self.displace(holder, &mut topics, false),
             (Some(_), Some(time)) if topics.is_deleted() => self.succeed(&mut topics, None, time),
             // Nothing says which of the two is newer, or whether they are even in one cluster.
-            (Some(_), _) => topics.add(),
+            (Some(_), _) => {
+                topics.rivals_since.get_or_insert(self.version() + 1);
+                self.turnovers += 1;
+                topics.add()
+            }
         };
         let topic = Topic { name, generation, is_inferred: false };
         let entry =
@@ -499,13 +509,16 @@ impl Table {
         Dated { since: self.next_version(), time }
     }
 
+    /// Whether a name means no topic any more.
+    pub(super) fn is_deleted(&self, name: Scoped<'_>) -> bool {
+        self.namesakes(name).is_some_and(Namesakes::is_deleted)
+    }
+
+    /// The name has to be [deleted](Table::is_deleted).
     pub(super) fn listed_without_id(&mut self, scoped: Scoped<'_>, exists: bool, server: SocketAddr, time: Time) {
         let server = self.number(server);
         let (cluster, name) = scoped;
         let Some(topics) = self.names.get_mut(&cluster).and_then(|names| names.get_mut(name)) else { return };
-        if !topics.is_deleted() {
-            return;
-        }
         if !exists {
             topics.note_denial(server);
         } else if topics.is_back(server, time) {

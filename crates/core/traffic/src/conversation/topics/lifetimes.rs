@@ -6,8 +6,12 @@ use kafkascope_protocol::dissect::{Member, Span, TopicNames, Value, Visitor, dis
 use kafkascope_protocol::protocol::{ApiKey, Meaning, Plan, Side};
 use kafkascope_protocol::wire;
 
-use super::{CREATE_TOPICS, DELETE_TOPICS, Lesson, contents};
+use super::{CREATE_TOPICS, DELETE_TOPICS, Lesson, TopicRef, contents, partitions};
+use crate::conversation::picker::Picker;
 use crate::stream::ConnectionId;
+
+/// From this version on, both Produce and Fetch have ids instead of names.
+const FIRST_WITH_IDS: i16 = 13;
 
 const NONE: i64 = 0;
 const UNKNOWN_TOPIC_OR_PARTITION: i64 = 3;
@@ -38,6 +42,25 @@ pub(super) fn learn(
             });
         }
         _ => {}
+    }
+}
+
+/// A broker that accepts or returns records under the name of a deleted topic has a new one, even if no listing was captured.
+pub(super) fn learn_from_records<'p>(
+    names: &mut TopicNames,
+    picker: &mut Picker<'p>,
+    plan: &Plan,
+    lesson: &Lesson<'_, 'p>,
+) {
+    let has_records = matches!(plan.api_key.map(ApiKey), Some(ApiKey::PRODUCE | ApiKey::FETCH));
+    if !has_records || plan.version >= FIRST_WITH_IDS {
+        return;
+    }
+    for carried in partitions(picker, lesson) {
+        let is_served = carried.base_offset >= 0 || !carried.records.is_empty();
+        if is_served && let TopicRef::Name(name) = carried.topic {
+            names.listed_without_id(name, true, lesson.broker, lesson.time);
+        }
     }
 }
 
