@@ -334,12 +334,17 @@ impl<'p> RowBuilder<'p> {
         }
         row.set(Cell::Notes, |text| text.push_str(summary.notes));
         row.is_faulty = summary.is_faulty;
-        if message.has_inferred_topic(&mut self.topic_ids) {
+        if self.has_inferred_topic(message) {
             row.add_note(INFERRED_TOPIC);
         }
         if self.finds_topic_ids {
             row.find_topic_ids(message.topics);
         }
+    }
+
+    #[inline]
+    pub(crate) fn has_inferred_topic(&mut self, message: &Message<'_, 'p>) -> bool {
+        message.has_inferred_topic(&mut self.topic_ids)
     }
 
     fn endpoints(&mut self, message: &Message<'_, 'p>) -> &Endpoints {

@@ -114,12 +114,12 @@ impl<'p> LateNameCounter<'p> {
     pub fn new(matcher: Matcher<'p>, inferrer: Box<dyn TopicInferrer<'p> + 'p>) -> Self {
         Self {
             on_topics: matcher.filter().conditions_on_topics(),
+            ids: TopicReader::with_payloads(matcher.decoding()),
+            names: TopicReader::with_payloads(matcher.decoding()),
             matcher,
             inferrer,
             unit: Unit::Messages,
             bits: RowBits::default(),
-            ids: TopicReader::default(),
-            names: TopicReader::default(),
             requests: HashMap::default(),
             counts: HashMap::default(),
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection};
-use crate::dissect::{Member, MessageLayout, Span, TopicId, Value, topic_name};
+use crate::dissect::{DecodeOptions, Member, MessageLayout, Scope, Span, TopicId, Value, Visitor, dissect, topic_name};
 use crate::protocol::{Meaning, Plan};
 
 /// Finds the topic ids in the bodies of messages, apart from the null id.
@@ -45,6 +45,7 @@ pub struct TopicReader<'p, K> {
     /// `None` for a message without such fields.
     selections: PlanMap<'p, Option<Selection<'p, ()>>>,
     found: Found<K>,
+    payloads: Option<DecodeOptions<'p>>,
 }
 
 #[derive(Debug)]
@@ -58,7 +59,7 @@ struct Found<K> {
 impl<K> Default for TopicReader<'_, K> {
     fn default() -> Self {
         let found = Found { topics: Vec::new(), needs_records: false, pending: None };
-        Self { selections: PlanMap::default(), found }
+        Self { selections: PlanMap::default(), found, payloads: None }
     }
 }
 
@@ -70,17 +71,53 @@ impl<'p, K: TopicKey> TopicReader<'p, K> {
         reader
     }
 
+    /// A reader that also finds the topics in subscriptions, assignments and forwarded requests.
+    pub fn with_payloads(options: DecodeOptions<'p>) -> Self {
+        Self { payloads: Some(options), ..Self::default() }
+    }
+
     /// The topics of a message up to its first fault, in wire order. One may be repeated.
     pub fn read(&mut self, layout: &MessageLayout<'p>, frame: &[u8]) -> &[K] {
         self.found.reset();
         let needs_records = self.found.needs_records;
-        if let Some(plan) = layout.body
-            && let Some(selection) =
-                self.selections.get_or_insert_with(plan, || select(plan, K::MEANING, needs_records))
+        let Some(plan) = layout.body else { return &[] };
+        if let Some(options) = self.payloads
+            && plan.has_payloads()
+        {
+            let mut search = Search { options, topics: &mut self.found.topics, is_in_topics: false };
+            dissect::<dyn Visitor>(layout, frame, &mut search);
+        } else if let Some(selection) =
+            self.selections.get_or_insert_with(plan, || select(plan, K::MEANING, needs_records))
         {
             selection.read((layout, frame), u64::MAX, &mut self.found);
         }
         &self.found.topics
+    }
+}
+
+/// Reads all of a message, because a selection passes over its payloads.
+struct Search<'f, 'p, K> {
+    options: DecodeOptions<'p>,
+    topics: &'f mut Vec<K>,
+    /// The latest array has topics as its elements.
+    is_in_topics: bool,
+}
+
+impl<'p, K: TopicKey> Visitor<'p> for Search<'_, 'p, K> {
+    fn options(&self) -> Option<DecodeOptions<'p>> {
+        Some(self.options)
+    }
+
+    fn enter(&mut self, scope: Scope<'p>, _: u32) {
+        if let Scope::Array(array, ..) = scope {
+            self.is_in_topics = array.field().is_some_and(|field| field.meaning == Some(K::MEANING));
+        }
+    }
+
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
+        if member.field().map_or(self.is_in_topics, |field| field.meaning == Some(K::MEANING)) {
+            self.topics.extend(K::of(value));
+        }
     }
 }
 

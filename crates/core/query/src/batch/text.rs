@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use kafkascope_base::json_syntax::is_json;
 use kafkascope_base::text::{display_text, escaped, is_printable_ascii, is_unsafe, sanitize};
-use kafkascope_protocol::dissect::DecodedValue;
+use kafkascope_protocol::dissect::{DecodedValue, uuid_text};
 use kafkascope_protocol::protocol::Catalog;
 
 use super::history::History;
@@ -20,6 +20,10 @@ pub(crate) fn searchable(catalog: &Catalog, history: Option<&History>, batch: &B
     let offset = record.offset.map_or_else(|| "?".to_owned(), |offset| offset.to_string());
     let of_batch: Vec<String> = troubles(catalog, history, batch).into_iter().flatten().collect();
     let mut text = format!("{role}\n{}@{offset}\n{}\n", partition(batch), notes(&of_batch, record));
+    // Without a filter, its line has the id.
+    if batch.has_inferred_topic {
+        text.extend(batch.topic_id.map(|id| uuid_text(id) + "\n"));
+    }
     if let Some(control) = record.control {
         text.push_str(&marker(catalog, control));
         return text.to_lowercase();

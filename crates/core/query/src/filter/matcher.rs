@@ -168,6 +168,10 @@ impl<'p> Matcher<'p> {
         &self.filter
     }
 
+    pub fn decoding(&self) -> DecodeOptions<'p> {
+        self.decoding
+    }
+
     /// See [`Filter::record_check`].
     pub fn record_check(&self) -> Option<DecodeOptions<'p>> {
         self.filter.record_check(self.decoding)
@@ -552,16 +556,24 @@ impl<'p> Matcher<'p> {
             met.insert_all(self.decode(message, in_body, elements));
         }
         if wanted.intersects(self.stages.line) {
-            let row = self.rows.row(message);
-            let line = row.searchable();
-            let is_met = |condition: &Condition| match condition.field {
-                Field::Line => condition.is_in(&line),
-                Field::Summary => condition.accepts_text(row.whole_summary().as_bytes()),
-                _ => false,
-            };
-            met.insert_all(self.filter.select(is_met).intersection(wanted));
+            met.insert_all(self.met_by_line(message).intersection(wanted));
+            // The user may have copied an id from a list without a filter, which has no inferred names.
+            if self.rows.has_inferred_topic(message) {
+                let topics = &message.topics.clone().with_inferences(None);
+                met.insert_all(self.met_by_line(&Message { topics, ..*message }).intersection(wanted));
+            }
         }
         Conditions { evaluated: wanted, met }
+    }
+
+    fn met_by_line(&mut self, message: &Message<'_, 'p>) -> ConditionSet {
+        let row = self.rows.row(message);
+        let line = row.searchable();
+        self.filter.select(|condition| match condition.field {
+            Field::Line => condition.is_in(&line),
+            Field::Summary => condition.accepts_text(row.whole_summary().as_bytes()),
+            _ => false,
+        })
     }
 
     /// Returns those of the wanted conditions that the body meets. Adds the elements that are asked for.

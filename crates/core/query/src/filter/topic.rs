@@ -6,7 +6,7 @@
 use std::net::SocketAddr;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{TopicId, TopicNames, uuid_of, uuid_text};
+use kafkascope_protocol::dissect::{TopicId, TopicNames, has_topic, uuid_of, uuid_text};
 use kafkascope_traffic::conversation::Message;
 
 use super::elements::TopicKey;
@@ -32,13 +32,10 @@ impl<'m> Topics<'m> {
         match topic {
             Topic::Name(name) => condition.accepts_text(name) || ids.any(|id| self.is_name_of(name, id)),
             Topic::Id(id) if ids.any(|expected| expected == id) => true,
-            Topic::Id(id) => match self.names.name(id) {
-                Some(name) => condition.accepts_text(name.as_bytes()),
-                // Patterns apply to what outputs show.
-                None if condition.values.iter().any(|value| matches!(value, Value::Text(Pattern::Regex(_)))) => {
-                    condition.accepts_text(uuid_text(id).as_bytes())
-                }
-                None => condition.operator == Operator::Exists,
+            Topic::Id(id) => match self.names.topic(id) {
+                Some(topic) if condition.accepts_text(topic.name.as_bytes()) => true,
+                Some(topic) => topic.is_inferred && condition.has_pattern_for(id),
+                None => condition.operator == Operator::Exists || condition.has_pattern_for(id),
             },
         }
     }
@@ -62,6 +59,12 @@ impl<'m> Topics<'m> {
 }
 
 impl Condition {
+    /// Patterns apply to what outputs show. That is the id unless the name is proven, because not all of them infer names.
+    fn has_pattern_for(&self, id: TopicId) -> bool {
+        self.values.iter().any(|value| matches!(value, Value::Text(Pattern::Regex(_))))
+            && self.accepts_text(uuid_text(id).as_bytes())
+    }
+
     fn topic_ids(&self) -> impl Iterator<Item = TopicId> {
         self.values.iter().filter_map(|value| if let Value::TopicId(id) = value { Some(*id) } else { None })
     }
@@ -110,9 +113,4 @@ impl Filter {
         });
         met.intersection(self.conditions_on_topics())
     }
-}
-
-/// Whether a text such as `orders[0]: 1 record` has a topic's name as a whole word.
-fn has_topic(text: &str, name: &str) -> bool {
-    text.split(|letter: char| !letter.is_ascii_alphanumeric() && !"-_.".contains(letter)).any(|word| word == name)
 }
