@@ -301,3 +301,47 @@ fn topics_with_one_name_and_state_are_told_apart() {
     assert!(script.text(&["describe", &listing]).contains(&format!("orders (id {NEW_ID})")));
     assert!(script.text(&["stats", &listing]).contains(&format!("orders id {NEW_ID} 1")));
 }
+
+#[test]
+fn accepted_records_show_that_a_deleted_name_is_back() {
+    let mut script = Script::default();
+    script.metadata(LEADER, OLD_ID, 1);
+    script.produce(0);
+    script.delete();
+    script.wait(5000);
+    script.produce(UNKNOWN_TOPIC);
+    script.fetch(0..5, 5);
+    script.fetch(5..7, 9);
+    script.metadata(LEADER, NEW_ID, 1);
+    let rows = script.json(&["stats", "--by", "topic"]);
+    let fetched = |is_deleted: bool| {
+        let row = elements(&rows).find(|row| row["deleted"] == is_deleted).unwrap();
+        json!([row["topic_id"], row["records_fetched"]])
+    };
+    assert_eq!([fetched(true), fetched(false)], [json!([OLD_ID, 0]), json!([NEW_ID, 7])]);
+}
+
+#[test]
+fn a_stream_counts_the_subscriptions_that_it_has_missed() {
+    let mut script = Script::default();
+    script.rebalance_around(|_| {});
+    script.metadata(LEADER, NEW_ID, 1);
+    let output = script.output(&["list", "-f", &format!("topic={NEW_ID}")]);
+    // The subscription, its response, the assignment, and the request for the metadata.
+    let notes = String::from_utf8(output.stderr).unwrap();
+    assert!(notes.contains("couldn't judge 4 messages"), "{notes}");
+}
+
+/// Nothing says whether the commit is for the first topic or the second one.
+#[test]
+fn a_commit_is_compared_with_neither_of_two_given_ids() {
+    let mut script = Script::default();
+    script.produce_by_id(OLD_ID);
+    script.produce_by_id(NEW_ID);
+    script.commit(0, 0);
+    let listing = tempfile::NamedTempFile::new().unwrap();
+    let line = |id| format!("Topic: orders\tTopicId: {id}\tPartitionCount: 1\tReplicationFactor: 1\tConfigs: \n");
+    std::fs::write(&listing, line(OLD_ID) + &line(NEW_ID)).unwrap();
+    let rows = script.json(&["stats", "--by", "group", "--topics", listing.path().to_str().unwrap()]);
+    assert_eq!(column(&rows, "lag"), json!([null]));
+}

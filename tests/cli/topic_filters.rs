@@ -143,11 +143,37 @@ fn every_output_marks_an_inferred_name() {
         lines.retain(|line| line.to_string().contains("reviews"));
         assert!(!lines.is_empty() && lines.iter().all(|line| line[key] == true), "{arguments:?}");
     }
+    let groups: Value = serde_json::from_slice(&run(&["stats", "--by", "topic,api", "--format", "json"])).unwrap();
+    assert_eq!([&groups[0]["topic"], &groups[0]["topic_inferred"]], [&json!("reviews"), &json!(true)]);
     let records = String::from_utf8(run(&["records"])).unwrap();
     assert_eq!(records.matches("topic name inferred").count(), 87);
-    for arguments in [&["list"][..], &["show"], &["export", "--format", "csv"], &["stats", "--by", "topic,client_id"]] {
-        assert!(String::from_utf8(run(arguments)).unwrap().contains("reviews"), "{arguments:?}");
+    for arguments in [&["list"][..], &["show"], &["stats", "--by", "topic,client_id"]] {
+        let text = String::from_utf8(run(arguments)).unwrap().to_lowercase();
+        assert!(text.contains("reviews") && text.contains("topic name inferred"), "{arguments:?}");
     }
+    assert!(String::from_utf8(run(&["export", "--format", "csv"])).unwrap().contains("reviews"));
+}
+
+/// Without a filter, lines have the id.
+#[test]
+fn an_inferred_name_does_not_hide_its_id_from_a_search() {
+    let count = |arguments: &[&str], word: &str| {
+        let output = kafkascope(arguments).arg(capture_path("fetch-by-id")).output().unwrap();
+        String::from_utf8(output.stdout).unwrap().lines().filter(|line| line.contains(word)).count()
+    };
+    let with_id = count(&["list"], "hsc-rcUFQMifJXXwXbEwqQ");
+    assert!(with_id > 0);
+    assert_eq!(count(&["list", "-f", "hsc-rcUFQMifJXXwXbEwqQ"], "reviews"), with_id);
+    for filter in ["hsc-rcUFQMifJXXwXbEwqQ", "hsc-rcUF", "topic=hsc-rcUF*"] {
+        assert_eq!(count(&["records", "-f", filter], "reviews["), 87, "{filter}");
+    }
+}
+
+#[test]
+fn a_fold_joins_what_came_before_and_after_a_name() {
+    let text = String::from_utf8(piped(&["list", "--fold"], &late_name()).stdout).unwrap();
+    assert!(text.contains("orders[0]: 1 record") && text.contains("offset 0 rising to 3"), "{text}");
+    assert!(!text.contains(" and orders"), "{text}");
 }
 
 #[test]

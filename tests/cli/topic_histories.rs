@@ -20,8 +20,10 @@ use crate::{elements, json_lines, kafkascope};
 const HISTORIES: usize = 8;
 const PARTIAL: i32 = 3;
 
+type Property = fn(&History) -> bool;
+
 /// What the histories must have between them.
-const CASES: [(&str, fn(&History) -> bool); 9] = [
+const CASES: [(&str, Property); 9] = [
     ("two clusters", |history| history.clusters == 2),
     ("a late name", |history| has_naming(history, Naming::Late)),
     ("an id without a name", |history| has_naming(history, Naming::Never(Key::Id))),

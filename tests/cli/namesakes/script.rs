@@ -1,6 +1,7 @@
 //! Traffic for partition 0 of the topic `orders`, which the group `billing` reads.
 
 use std::ops::Range;
+use std::process::Output;
 
 use serde_json::{Value, json};
 
@@ -133,10 +134,15 @@ impl Script {
         serde_json::from_slice(&self.run(&[arguments, &["--format", "json"]].concat())).unwrap()
     }
 
+    /// Runs a command that reads the traffic from a pipe.
+    pub(super) fn output(&self, arguments: &[&str]) -> Output {
+        let capture = piped(&["encode", "--format", "pcapng"], self.messages.join("\n"));
+        kafkascope(arguments).arg("-").write_stdin(capture).output().unwrap()
+    }
+
     /// The exit code of `check` depends on its findings, so it isn't examined.
     fn run(&self, arguments: &[&str]) -> Vec<u8> {
-        let capture = piped(&["encode", "--format", "pcapng"], self.messages.join("\n"));
-        let output = kafkascope(arguments).args(["-q", "-"]).write_stdin(capture).output().unwrap();
+        let output = self.output(&[arguments, &["-q"]].concat());
         assert!(!output.stdout.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
         output.stdout
     }

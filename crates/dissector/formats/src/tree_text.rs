@@ -11,7 +11,9 @@ use kafkascope_pipeline::{Input, Renderer, Summary};
 use kafkascope_protocol::dissect::{FaultSummary, Marks, TreeMemory, fits_exactly};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::repair::{Repairer, misplaced_token};
+use kafkascope_protocol::select::TopicIdReader;
 use kafkascope_query::names::{host_name, interface_label, message_interfaces};
+use kafkascope_query::row::INFERRED_TOPIC;
 use kafkascope_query::zone::Zone;
 use kafkascope_render::tree_formatter::TreeFormatter;
 use kafkascope_render::tree_text::{TreeOptions, TreeWriter};
@@ -153,6 +155,9 @@ pub fn heading(out: &mut String, message: &Message<'_, '_>, zone: &Zone) {
     }
     if message.is_forwarded() {
         out.push_str(", forwarded");
+    }
+    if message.topics.may_infer() && message.has_inferred_topic(&mut TopicIdReader::default()) {
+        out.extend([", ", INFERRED_TOPIC]);
     }
     if let (Some(correlation), Some(expected)) = (message.correlation(), message.expected_correlation) {
         let _ = write!(out, ", correlation id {correlation}, expected {expected}");

@@ -33,7 +33,7 @@ use std::sync::Arc;
 use kafkascope_base::time::Time;
 use kafkascope_document::{Counted, Filtering};
 use kafkascope_pipeline::{Input, Report, Summary};
-use kafkascope_protocol::dissect::{DecodeOptions, TopicNames, uuid_of};
+use kafkascope_protocol::dissect::{DecodeOptions, TopicNames, ends_topic, has_topic, uuid_of};
 use kafkascope_query::filter::Matcher;
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::capture::Notice;
@@ -168,19 +168,14 @@ impl Folded {
     }
 }
 
-/// Whether no name or id of a topic can have a character.
-fn ends_word(letter: char) -> bool {
-    !letter.is_ascii_alphanumeric() && !"-_.".contains(letter)
-}
-
 fn with_names(text: &str, names: &TopicNames) -> String {
     let mut result = String::new();
-    for piece in text.split_inclusive(ends_word) {
-        let word = piece.trim_end_matches(ends_word);
+    for piece in text.split_inclusive(ends_topic) {
+        let word = piece.trim_end_matches(ends_topic);
         // A member id can look like a topic id.
         let id = uuid_of(word.as_bytes()).filter(|id| names.had_no_name(*id));
         result.push_str(id.and_then(|id| names.name(id)).as_deref().unwrap_or(word));
-        result.push_str(piece.trim_start_matches(|letter| !ends_word(letter)));
+        result.push_str(piece.trim_start_matches(|letter| !ends_topic(letter)));
     }
     result
 }
@@ -188,7 +183,7 @@ fn with_names(text: &str, names: &TopicNames) -> String {
 impl Line {
     /// Whether its text has the name of a topic.
     pub fn has_topic(&self, name: &str) -> bool {
-        self.request.split(ends_word).chain(self.response.split(ends_word)).any(|word| word == name)
+        has_topic(&self.request, name) || has_topic(&self.response, name)
     }
 
     /// The request, the response and the remarks.

@@ -59,6 +59,7 @@ struct Row {
     last: LastCounted,
     /// Whether its topic is deleted, if it has one.
     is_deleted: Option<bool>,
+    has_inferred_topic: bool,
 }
 
 /// A message can have several entries in a row, but it and its records and errors count only once.
@@ -210,6 +211,7 @@ impl<'g> Table<'g> {
                 Atom::Int(topic.generation.into()).write(&mut key);
                 Atom::Flag(topic.is_deleted).write(&mut key);
             }
+            row.has_inferred_topic = topic.as_ref().is_some_and(|topic| topic.is_inferred);
             row.is_deleted = topic.map(|topic| topic.is_deleted);
             match self.rows.entry(key.into()) {
                 Entry::Vacant(place) => _ = place.insert(row),
@@ -217,6 +219,7 @@ impl<'g> Table<'g> {
                     let same = same.get_mut();
                     same.totals.absorb(&row.totals);
                     same.missed = same.missed.max(row.missed);
+                    same.has_inferred_topic |= row.has_inferred_topic;
                 }
             }
         }
@@ -293,6 +296,9 @@ impl<'g> Table<'g> {
             columns.add("deleted", "Note", |(_, row)| row.is_deleted);
         } else if self.rows.values().any(|row| row.is_deleted == Some(true)) {
             columns.add("deleted", "Note", |(_, row)| (row.is_deleted == Some(true)).then(|| Cell::text("deleted")));
+        }
+        if self.rows.values().any(|row| row.has_inferred_topic) {
+            columns.add("topic_inferred", "Topic name inferred", |(_, row)| row.has_inferred_topic);
         }
         columns
     }

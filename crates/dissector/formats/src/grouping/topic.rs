@@ -1,5 +1,7 @@
 //! Topics as values to group by. Only the end of the capture shows whether one is deleted, or an id has a name.
 
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
+
 use kafkascope_protocol::dissect::{ClusterKey, TopicId, TopicNames, topic_name, uuid_text};
 use kafkascope_query::filter::Topic;
 use kafkascope_traffic::conversation::Message;
@@ -7,9 +9,17 @@ use kafkascope_traffic::conversation::Message;
 /// Which topic a message means, as far as that was known at its time.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Mention<'a> {
-    Unnamed(ClusterKey, TopicId),
+    /// Its name isn't proven.
+    Id(Home, TopicId),
     /// With its generation.
-    Named(ClusterKey, u32, &'a str),
+    Named(Home, u32, &'a str),
+}
+
+/// The cluster of a topic. Making sure of it at once could take a pass over the capture.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) enum Home {
+    Proven(ClusterKey),
+    OfBroker(SocketAddr),
 }
 
 /// A topic as its rows show it. Topics of several clusters can share a row.
@@ -19,48 +29,95 @@ pub(super) struct RowTopic {
     pub(super) name: String,
     pub(super) generation: u32,
     pub(super) is_deleted: bool,
+    pub(super) is_inferred: bool,
 }
 
-/// Follows the cluster in a key, in place of the generation of a name.
+/// Stands in a key in place of the generation of a name.
 const UNNAMED: u32 = u32::MAX;
+/// In a key, a [`Home`] is a flag, then a cluster or a port, and then an address.
+const HOME_SIZE: usize = 1 + 2 + 16;
+const START_SIZE: usize = HOME_SIZE + size_of::<u32>();
+
+impl Home {
+    fn of(message: &Message<'_, '_>) -> Self {
+        let proven = message.topics.proven_cluster(message.broker, message.connection.0);
+        proven.map_or(Self::OfBroker(message.broker), Self::Proven)
+    }
+
+    fn cluster(self, names: &TopicNames) -> ClusterKey {
+        match self {
+            Self::Proven(cluster) => cluster,
+            // Connection 0 selects the first proof.
+            Self::OfBroker(broker) => names.known_cluster(broker, 0),
+        }
+    }
+
+    fn bytes(self) -> [u8; HOME_SIZE] {
+        let mut bytes = [0; HOME_SIZE];
+        let [is_broker, low, high, address @ ..] = &mut bytes;
+        match self {
+            Self::Proven(cluster) => *low = cluster.0,
+            Self::OfBroker(broker) => {
+                *is_broker = 1;
+                [*low, *high] = broker.port().to_le_bytes();
+                *address = match broker.ip() {
+                    IpAddr::V4(ip) => ip.to_ipv6_mapped().octets(),
+                    IpAddr::V6(ip) => ip.octets(),
+                };
+            }
+        }
+        bytes
+    }
+
+    fn from_bytes([is_broker, low, high, address @ ..]: [u8; HOME_SIZE]) -> Self {
+        if is_broker == 0 {
+            return Self::Proven(ClusterKey(low));
+        }
+        Self::OfBroker(SocketAddr::new(Ipv6Addr::from(address).to_canonical(), u16::from_le_bytes([low, high])))
+    }
+}
 
 impl<'a> Mention<'a> {
     /// `shown` is the name of the topic, or else the text of its id. `None` for a name that no topic can have.
     pub(super) fn new(message: &Message<'_, '_>, topic: Topic<'_>, shown: &'a str) -> Option<Self> {
-        // Making sure of the cluster could take a pass over the capture.
-        let cluster = message.topics.known_cluster(message.broker, message.connection.0);
+        let home = Home::of(message);
         let generation = match topic {
-            Topic::Name(name) => message.topic_generation(cluster, topic_name(name)?.as_bytes()),
+            Topic::Name(name) => message.topic_generation(home.cluster(message.topics), topic_name(name)?.as_bytes()),
             Topic::Id(id) => match message.topics.topic(id) {
-                Some(topic) => topic.generation,
-                None => return Some(Self::Unnamed(cluster, id)),
+                Some(topic) if !topic.is_inferred => topic.generation,
+                _ => return Some(Self::Id(home, id)),
             },
         };
-        Some(Self::Named(cluster, generation, shown))
+        Some(Self::Named(home, generation, shown))
     }
 
     /// The two parts of its bytes in a key.
-    pub(super) fn bytes(&self) -> ([u8; 5], &[u8]) {
-        let (cluster, generation, rest) = match self {
-            Self::Unnamed(cluster, id) => (cluster, UNNAMED, id.as_slice()),
-            Self::Named(cluster, generation, name) => (cluster, *generation, name.as_bytes()),
+    pub(super) fn bytes(&self) -> ([u8; START_SIZE], &[u8]) {
+        let (home, generation, rest) = match self {
+            Self::Id(home, id) => (home, UNNAMED, id.as_slice()),
+            Self::Named(home, generation, name) => (home, *generation, name.as_bytes()),
         };
-        let [first, second, third, fourth] = generation.to_le_bytes();
-        ([cluster.0, first, second, third, fourth], rest)
+        let mut start = [0; START_SIZE];
+        let (for_home, for_generation) = start.split_at_mut(HOME_SIZE);
+        for_home.copy_from_slice(&home.bytes());
+        for_generation.copy_from_slice(&generation.to_le_bytes());
+        (start, rest)
     }
 
     pub(super) fn from_bytes(bytes: &'a [u8]) -> Option<Self> {
-        let ([cluster, generation @ ..], rest) = bytes.split_first_chunk::<5>()?;
+        let (home, rest) = bytes.split_first_chunk()?;
+        let (generation, rest) = rest.split_first_chunk()?;
+        let home = Home::from_bytes(*home);
         Some(match u32::from_le_bytes(*generation) {
-            UNNAMED => Self::Unnamed(ClusterKey(*cluster), rest.try_into().ok()?),
-            generation => Self::Named(ClusterKey(*cluster), generation, str::from_utf8(rest).ok()?),
+            UNNAMED => Self::Id(home, rest.try_into().ok()?),
+            generation => Self::Named(home, generation, str::from_utf8(rest).ok()?),
         })
     }
 
     /// Its name, or else its id.
     pub(super) fn text(self) -> String {
         match self {
-            Self::Unnamed(_, id) => uuid_text(id),
+            Self::Id(_, id) => uuid_text(id),
             Self::Named(.., name) => name.to_owned(),
         }
     }
@@ -68,16 +125,18 @@ impl<'a> Mention<'a> {
     /// `names` are those at the end of the capture.
     pub(super) fn topic(self, names: &TopicNames) -> RowTopic {
         match self {
-            Self::Named(cluster, generation, name) => {
-                let is_deleted = names.lifetime(cluster, name.as_bytes(), generation).is_deleted();
-                RowTopic { name: name.to_owned(), generation, is_deleted }
+            Self::Named(home, generation, name) => {
+                let is_deleted = names.lifetime(home.cluster(names), name.as_bytes(), generation).is_deleted();
+                RowTopic { name: name.to_owned(), generation, is_deleted, is_inferred: false }
             }
-            Self::Unnamed(cluster, id) => match names.known(id) {
-                Some(topic) => Mention::Named(cluster, topic.generation, &topic.name).topic(names),
-                None => {
-                    RowTopic { name: self.text(), generation: 0, is_deleted: names.lifetime_of_id(id).is_deleted() }
-                }
-            },
+            Self::Id(home, id) => {
+                let Some(topic) = names.topic(id) else {
+                    let is_deleted = names.lifetime_of_id(id).is_deleted();
+                    return RowTopic { name: self.text(), generation: 0, is_deleted, is_inferred: false };
+                };
+                let named = Mention::Named(home, topic.generation, &topic.name).topic(names);
+                RowTopic { is_inferred: topic.is_inferred, ..named }
+            }
         }
     }
 }

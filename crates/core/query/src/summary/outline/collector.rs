@@ -109,7 +109,7 @@ impl Collector for PhraseCollector<'_, '_, '_> {
         }
         if let Some(high) = high_watermark {
             let Found { topic, partition, .. } = self.found;
-            let place = Place { topic: hash_of(self.outline.text(topic)), partition };
+            let place = Place { topic: hash_of(self.outline.text(topic)), partition, generation: 0 };
             self.outline.watermarks.push(Watermark { place, topic, high, last_stable, first_offset, next_offset });
         }
         let mut draft = Draft::new(&mut self.scratch.draft, self.outline);

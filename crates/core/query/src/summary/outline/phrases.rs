@@ -46,9 +46,11 @@ pub struct Phrase {
 /// A partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Place {
-    /// The [`hash_of`] the topic's name, plus its generation.
+    /// The [`hash_of`] the topic's name.
     pub topic: u64,
     pub partition: i64,
+    /// Tells the topics with one name apart.
+    pub generation: u32,
 }
 
 /// The offsets of a partition in a Fetch response.
@@ -149,7 +151,7 @@ impl Outline {
         }
         let of_phrases = self.phrases.iter_mut().filter_map(|phrase| phrase.place.as_mut());
         for place in of_phrases.chain(self.watermarks.iter_mut().map(|watermark| &mut watermark.place)) {
-            place.topic = place.topic.wrapping_add(generations.get(&place.topic).copied().unwrap_or(0).into());
+            place.generation = generations.get(&place.topic).copied().unwrap_or(0);
         }
     }
 
@@ -176,7 +178,7 @@ impl Outline {
                 }
             }
         }
-        let place = topic.zip(partition).map(|(topic, partition)| Place { topic, partition });
+        let place = topic.zip(partition).map(|(topic, partition)| Place { topic, partition, generation: 0 });
         let terms = start as u32..self.terms.len() as u32;
         self.phrases.push(Phrase { form: form.finish(), place, is_implied, terms });
     }

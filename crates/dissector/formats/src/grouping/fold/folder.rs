@@ -196,6 +196,12 @@ impl<'o, 'p> Folder<'o, 'p> {
             self.end = self.end.max(self.connections.end);
         }
         self.scopes.finish();
+        if self.options.fields.is_none() {
+            for tally in self.tallies.lines.values_mut() {
+                tally.requests.join_late_topics(&summary.topics);
+                tally.responses.join_late_topics(&summary.topics);
+            }
+        }
         let limits = [
             (self.clients.has_overflowed, "clients"),
             (self.tallies.room.is_exhausted, "lines and values"),

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
+use foldhash::HashMap;
 use kafkascope_base::units;
+use kafkascope_protocol::dissect::{TopicNames, uuid_of};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::summary::outline::{Outline, Phrase, Place, Sense, Term, hash_of};
 
@@ -87,6 +89,13 @@ impl Phrases {
             } else {
                 self.is_incomplete = true;
             }
+        }
+    }
+
+    /// Joins what was said about topics before their ids had names with what was said afterwards.
+    pub(super) fn join_late_topics(&mut self, names: &TopicNames) {
+        for form in &mut self.forms {
+            form.join_late_topics(names);
         }
     }
 
@@ -225,6 +234,31 @@ impl Form {
         }
     }
 
+    fn join_late_topics(&mut self, names: &TopicNames) {
+        let mut by_hash_of_id = HashMap::default();
+        for part in &mut self.parts {
+            let Part::Texts(Sense::Topic, topics) = part else { continue };
+            topics.rename(|text| {
+                let topic = names.known(uuid_of(text.as_bytes())?)?;
+                by_hash_of_id.insert(hash_of(text), (hash_of(&*topic.name), topic.generation));
+                Some((*topic.name).into())
+            });
+        }
+        if by_hash_of_id.is_empty() {
+            return;
+        }
+        let named = |place: Place| match by_hash_of_id.get(&place.topic) {
+            Some(&(topic, generation)) => Place { topic, generation, ..place },
+            None => place,
+        };
+        self.places = self.places.iter().copied().map(named).collect();
+        for part in &mut self.parts {
+            if let Part::Numbers(_, numbers) = part {
+                numbers.move_places(&named);
+            }
+        }
+    }
+
     fn has(&self, wanted: Sense) -> bool {
         self.parts
             .iter()
@@ -338,8 +372,10 @@ impl Form {
             return topic.to_owned();
         }
         let hash = hash_of(topic);
-        let all = Place { topic: hash, partition: i64::MIN }..=Place { topic: hash, partition: i64::MAX };
-        let partitions: Vec<i64> = self.places.range(all).map(|place| place.partition).collect();
+        let first = Place { topic: hash, partition: i64::MIN, generation: 0 };
+        let own = self.places.range(first..).take_while(|place| place.topic == hash);
+        let mut partitions: Vec<i64> = own.map(|place| place.partition).collect();
+        partitions.dedup();
         let mut text = format!("{topic}[");
         write_partitions(&mut text, &partitions);
         text + "]"

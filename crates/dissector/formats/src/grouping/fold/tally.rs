@@ -67,7 +67,7 @@ pub(super) struct Tally {
     pub(super) brokers: BTreeSet<SocketAddr>,
     versions: BTreeSet<i16>,
     pub(super) requests: Phrases,
-    responses: Phrases,
+    pub(super) responses: Phrases,
     /// The numbers of its messages or packets, if they are kept.
     pub(super) members: Vec<u64>,
 }

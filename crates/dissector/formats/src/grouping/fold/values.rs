@@ -119,6 +119,15 @@ impl Texts {
         self.distinct.absorb(&other.distinct, MAX_DISTINCT);
     }
 
+    /// Replaces the texts for which there is a new one.
+    pub(super) fn rename(&mut self, mut new: impl FnMut(&str) -> Option<Box<str>>) {
+        let mut counts = BTreeMap::new();
+        for (text, count) in std::mem::take(&mut self.distinct.counts) {
+            *counts.entry(new(&text).unwrap_or(text)).or_default() += count;
+        }
+        self.distinct.counts = counts.into_iter().collect();
+    }
+
     pub(super) fn is_constant(&self) -> bool {
         self.distinct.counts.len() == 1 && !self.distinct.has_more
     }
@@ -294,6 +303,20 @@ impl Numbers {
         }
         self.has_more_places |= other.has_more_places;
         self.is_merged = true;
+    }
+
+    /// If two series end up in one place, the later one goes on.
+    pub(super) fn move_places(&mut self, new: &dyn Fn(Place) -> Place) {
+        for by_place in [&mut self.places, &mut self.standstills] {
+            let mut in_order: Vec<(Place, Series)> = std::mem::take(by_place).into_iter().collect();
+            in_order.small_code_sort_by_key(|(_, series)| series.last_position);
+            for (place, mut series) in in_order {
+                if let Some(earlier) = by_place.remove(&new(place)) {
+                    series.absorb(earlier);
+                }
+                by_place.insert(new(place), series);
+            }
+        }
     }
 
     pub(super) fn is_always(&self, number: i64) -> bool {
@@ -507,7 +530,7 @@ mod tests {
     fn described(sense: Sense, values: impl IntoIterator<Item = (i64, i64)>) -> String {
         let mut numbers = Numbers::default();
         for (partition, number) in values {
-            numbers.add(sense, number, Some(Place { topic: 0, partition }), &mut Room::default());
+            numbers.add(sense, number, Some(Place { topic: 0, partition, generation: 0 }), &mut Room::default());
         }
         let mut text = String::new();
         numbers.write(&mut text, sense);
