@@ -16,7 +16,7 @@ use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::values::Patience;
 use kafkascope_query::filter::{Filter, Matcher, Source};
 use kafkascope_report::inferred_topics;
-use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::capture::{Captures, Damage, Reread};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::{conversation, topic_sources};
 
@@ -136,7 +136,7 @@ pub(super) fn write(
 
 /// A capture that is `collected` under a name has no output of its own.
 fn process(
-    mut captures: Captures,
+    captures: Captures,
     keys: KeyLog,
     traits: FormatTraits,
     numbers: &[Numbers],
@@ -157,13 +157,7 @@ fn process(
         terminal.note(note);
     }
     let mut writer = if collected.is_none() { Some(output.open()?) } else { None };
-    let mut early_damage = Vec::new();
-    if waits_for_names(traits, context) {
-        (captures, early_damage) = captures.into_copies(traits.reread())?;
-        if captures.description().can_look_ahead() {
-            interruption::end_of_input();
-        }
-    }
+    let (mut captures, mut early_damage) = copy_if_needed(captures, traits, context)?;
     // All that is read only once is printed like a stream, so that the output doesn't depend on its timing.
     let grows = !captures.description().can_look_ahead();
     let format_options = FormatOptions { is_live: grows, ..output.style.format_options(decoding) };
@@ -258,10 +252,30 @@ fn process(
     if let Some(writer) = &mut writer {
         writer.publish()?;
     }
+    Ok(end_of(&summary))
+}
+
+fn end_of(summary: &Summary) -> End {
     if summary.input_errors > 0 {
-        return Ok(End::Damaged);
+        return End::Damaged;
     }
-    Ok(if summary.missed.messages > 0 { End::Partial } else { End::Done })
+    if summary.missed.messages > 0 { End::Partial } else { End::Done }
+}
+
+/// Copies the streams if the command has to wait for the names of topics. Also returns the damage that was found by that.
+fn copy_if_needed(
+    captures: Captures,
+    traits: FormatTraits,
+    context: &Context,
+) -> anyhow::Result<(Captures, Vec<Damage>)> {
+    if !waits_for_names(traits, context) {
+        return Ok((captures, Vec::new()));
+    }
+    let (copies, damage) = captures.into_copies(traits.reread())?;
+    if copies.description().can_look_ahead() {
+        interruption::end_of_input();
+    }
+    Ok((copies, damage))
 }
 
 /// The pipeline's input for all messages, on one thread, with damage only counted. The first `look_ahead` bytes are

@@ -30,6 +30,7 @@ pub struct Records(Stream<Record>);
 /// topics is replaced by a text that says so.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Record {
     /// Number of its message in the capture.
     pub message: u64,
