@@ -134,8 +134,8 @@ impl<'a> Mention<'a> {
                     let is_deleted = names.lifetime_of_id(id).is_deleted();
                     return RowTopic { name: self.text(), generation: 0, is_deleted, is_inferred: false };
                 };
-                let named = Mention::Named(home, topic.generation, &topic.name).topic(names);
-                RowTopic { is_inferred: topic.is_inferred, ..named }
+                let row = Mention::Named(home, topic.generation, &topic.name).topic(names);
+                RowTopic { is_inferred: topic.is_inferred, ..row }
             }
         }
     }

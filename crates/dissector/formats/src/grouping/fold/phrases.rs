@@ -247,14 +247,14 @@ impl Form {
         if by_hash_of_id.is_empty() {
             return;
         }
-        let named = |place: Place| match by_hash_of_id.get(&place.topic) {
+        let renamed = |place: Place| match by_hash_of_id.get(&place.topic) {
             Some(&(topic, generation)) => Place { topic, generation, ..place },
             None => place,
         };
-        self.places = self.places.iter().copied().map(named).collect();
+        self.places = self.places.iter().copied().map(renamed).collect();
         for part in &mut self.parts {
             if let Part::Numbers(_, numbers) = part {
-                numbers.move_places(&named);
+                numbers.move_places(&renamed);
             }
         }
     }
