@@ -58,7 +58,7 @@ def claim_client_line(line: Line, subject: Subject) -> None:
         line.claim("writes" if label == "writes" else "client_records", subject, ": <records> records?")
         line.claim(label, subject, *PERIODS)
         line.imply("writes", "unacknowledged", subject, "all acknowledged", 0)
-        pattern = r"(?P<topic>\S+) \((?:name inferred, )?<partitions>(?: of (?:its )?<size>)? partition"
+        pattern = r"(?P<topic>\S+) \((?:name inferred, |deleted, )*<partitions>(?: of (?:its )?<size>)? partition"
         line.claim("client_partitions", subject | {"verb": label}, pattern)
     elif label == "records":
         claim_fates(line, subject)

@@ -88,7 +88,8 @@ def topic_row_subject(row: dict[str, str], report: Json) -> Subject:
     topic = next(
         topic
         for topic in report["flows"]["topics"]
-        if topic["topic"] == row["Topic"] and row.get("Cluster") in (None, cluster_of(topic))
+        if topic["topic"] + (" (deleted)" if topic["deleted"] else "") == row["Topic"]
+        and row.get("Cluster") in (None, cluster_of(topic))
     )
     name = re.sub(r" and [\d,]+ more$", "", row.get("Consumers", ""))
     subjects = [
