@@ -40,7 +40,7 @@ pub(super) struct TopicLearner<'p> {
     ids: TopicIdReader<'p>,
     hasher: RandomState,
     /// Hashes of recent responses: brokers send the same metadata repeatedly.
-    learned: [u64; 256],
+    learned: Box<[u64; 256]>,
     /// Number of messages with records so far.
     with_records: u64,
     batches: Batches,
@@ -104,7 +104,7 @@ impl Default for TopicLearner<'_> {
         Self {
             ids: TopicIdReader::default(),
             hasher: RandomState::default(),
-            learned: [0; 256],
+            learned: Box::new([0; 256]),
             with_records: 0,
             batches: Batches::default(),
             coordinators: Coordinators::default(),
