@@ -76,7 +76,7 @@ impl Found {
 }
 
 impl TopicNames {
-    /// The same names with other inferences, which its clones and forks have too.
+    /// Replaces the inferences and keeps the proven names. Later clones and forks share the new inferences.
     #[must_use]
     pub fn with_inferences(self, inferences: Option<Inferences>) -> Self {
         Self { inferences, ..self }
