@@ -13,6 +13,7 @@ pub mod cpu_priority;
 pub mod der;
 pub mod duration;
 pub mod json_syntax;
+pub mod measured;
 pub mod percentile;
 pub mod quantity;
 pub mod saved_text;

@@ -1,5 +1,6 @@
 //! The definitions of columns: a key for programs, a title for people, and a getter that reads the cell from a row.
 
+use kafkascope_base::measured::Measured;
 use kafkascope_base::table::Align;
 use kafkascope_query::cell::Cell;
 use serde_json::Value;
@@ -55,6 +56,23 @@ impl<'a, R> Columns<'a, R> {
         get: impl Fn(&R) -> T + 'a,
     ) -> &mut Column<'a, R> {
         self.add_boxed(Heading::new(key, title, 0), Box::new(move |row| get(row).into()))
+    }
+
+    /// Adds a column of figures that can be bounds. People see `≥` or `≤` before those, and programs get a second
+    /// key: see [`Table::bound_columns`].
+    pub fn add_measured<T: Into<Cell>>(
+        &mut self,
+        key: &'static str,
+        title: &'static str,
+        get: impl Fn(&R) -> Option<Measured<T>> + 'a,
+    ) -> &mut Column<'a, R> {
+        let column = self.add(key, title, move |row| match get(row) {
+            None => Cell::Null,
+            Some(figure) if figure.is_exact() => figure.value.into(),
+            Some(figure) => Cell::Bound(figure.bound, Box::new(figure.value.into())),
+        });
+        column.layout.has_bounds = true;
+        column
     }
 
     /// Adds a column whose heading is only known at run time.
@@ -129,6 +147,9 @@ impl<'a, R> Columns<'a, R> {
                 JsonForm::Omitted => continue,
             };
             object.insert(column.heading.key.to_string(), value);
+            if column.layout.has_bounds {
+                object.insert(column.heading.bound_key(), (column.get)(row).bound().words().into());
+            }
         }
         for (key, get) in &self.members {
             object.insert((*key).to_owned(), get(row));

@@ -63,6 +63,8 @@ pub struct Layout {
     pub is_of_subject: bool,
     /// The column has sentences.
     pub is_remark: bool,
+    /// The column has figures that can be bounds.
+    pub has_bounds: bool,
 }
 
 /// A column with a cell for each row.
@@ -133,6 +135,20 @@ impl Table {
         let marked = self.columns.iter().filter(|column| self.filtering.is_marked(column.counted));
         let keys: Vec<&str> = marked.map(|column| &*column.heading.key).collect();
         (!keys.is_empty()).then(|| Cell::names(keys, false))
+    }
+
+    /// For formats that have plain numbers: a further column for each one that can have bounds, which says
+    /// `at least`, `at most` or nothing. They follow all others, so that those keep their positions in CSV.
+    pub fn bound_columns(&self) -> Vec<FilledColumn> {
+        let with_bounds = self.columns.iter().filter(|column| column.layout.has_bounds);
+        with_bounds
+            .map(|column| FilledColumn {
+                heading: Heading { key: column.heading.bound_key().into(), ..column.heading.clone() },
+                layout: Layout::default(),
+                counted: column.counted,
+                cells: column.cells.iter().map(|cell| cell.bound().words().into()).collect(),
+            })
+            .collect()
     }
 
     /// Whether people see a column, given enough room.
@@ -231,6 +247,11 @@ impl FilledColumn {
 impl Heading {
     pub const fn new(key: &'static str, title: &'static str, priority: u8) -> Self {
         Self { key: Cow::Borrowed(key), title: Cow::Borrowed(title), priority }
+    }
+
+    /// The key under which programs are told whether a figure is a bound.
+    pub(super) fn bound_key(&self) -> String {
+        format!("{}_bound", self.key)
     }
 
     /// Finds a column by its key, with or without the unit, or by its title.

@@ -7,6 +7,7 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use kafkascope_base::duration::Duration;
+use kafkascope_base::measured::Bound;
 use kafkascope_base::time::Time;
 use serde_json::Value;
 
@@ -47,6 +48,8 @@ pub enum Cell {
     /// Some names, and whether there are more.
     Names(Vec<Arc<str>>, bool),
     Phrase(Box<Phrase>),
+    /// A number that is only a bound of the true one.
+    Bound(Bound, Box<Cell>),
 }
 
 /// A value that is only needed until it is written. See [`Cell`].
@@ -132,6 +135,7 @@ impl Cell {
             Self::Null => return (0, 0.0, 0),
             Self::Float(number) => return (1, number, 0),
             Self::Text(_) | Self::Phrase(_) => return (2, 0.0, 0),
+            Self::Bound(_, ref number) => return number.magnitude(),
             Self::Flag(flag) => flag.into(),
             Self::Int(number) | Self::Id(number) | Self::Duration(number) | Self::Time(number) => number,
             Self::Size(bytes) => i64::try_from(bytes).unwrap_or(i64::MAX),
@@ -148,8 +152,13 @@ impl Cell {
             Self::Size(bytes) => Some(bytes as f64),
             Self::Float(number) => Some(number),
             Self::Phrase(ref phrase) => phrase.number().map(|number| number as f64),
+            Self::Bound(_, ref number) => number.number(),
             Self::Null | Self::Flag(_) | Self::Text(_) | Self::Names(..) => None,
         }
+    }
+
+    pub fn bound(&self) -> Bound {
+        if let Self::Bound(bound, _) = self { *bound } else { Bound::Exact }
     }
 
     pub fn is_text(&self) -> bool {
@@ -244,6 +253,7 @@ impl From<Cell> for Value {
             Cell::Text(text) => Self::from(&*text),
             Cell::Names(names, _) => names.iter().map(|name| &**name).collect(),
             Cell::Phrase(phrase) => phrase.number().map_or_else(|| phrase.text().into(), Self::from),
+            Cell::Bound(_, number) => (*number).into(),
         }
     }
 }
@@ -307,6 +317,7 @@ impl<'c> From<&'c Cell> for CellRef<'c> {
             Cell::Text(ref text) => Self::Text(Cow::Borrowed(text)),
             Cell::Names(ref names, _) => Self::Names(names),
             Cell::Phrase(ref phrase) => Self::Text(Cow::Borrowed(phrase.text())),
+            Cell::Bound(_, ref number) => Self::from(&**number),
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use kafkascope_base::dev_assert;
+use kafkascope_base::measured::Measured;
 use kafkascope_base::units;
 use kafkascope_models::figure::{Figure, Filled};
 use kafkascope_models::model::Library;
@@ -207,6 +208,7 @@ impl<'a> Wording<'a> {
             Figure::Text(text) => text.clone(),
             Figure::Several(figures) => figures.text(|figure| self.text(figure).unwrap_or_else(|| "none".to_owned())),
             Figure::OfFirst(figure) => self.text(figure)?,
+            Figure::Bound(bound, figure) => Measured { value: self.text(figure)?, bound: *bound }.to_string(),
         })
     }
 

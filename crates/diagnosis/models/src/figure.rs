@@ -6,6 +6,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use kafkascope_base::duration::Duration;
+use kafkascope_base::measured::{Bound, Measured};
 use kafkascope_protocol::protocol::ApiKey;
 
 use crate::model::Details;
@@ -84,6 +85,8 @@ pub enum Figure {
     Several(Details<Figure>),
     /// The value of the first instance, from which a later one differs. See [`Filled::compare`].
     OfFirst(Box<Figure>),
+    /// A number or a duration that is only a bound, printed after `at least` or `at most`.
+    Bound(Bound, Box<Figure>),
 }
 
 impl Figure {
@@ -230,6 +233,19 @@ single_figures! {
     Error: |code: ErrorCode| Figure::Error(code);
     Text: |text: String| Figure::Text(text);
     Text: |text: &str| Figure::Text(text.to_owned());
+}
+
+impl<F: Figures> Figures for Measured<F> {
+    fn declare(name: &'static str, fields: &mut Vec<Declaration>) {
+        F::declare(name, fields);
+    }
+
+    fn append(self, name: &'static str, values: &mut NamedFigures) {
+        if self.is_exact() {
+            return self.value.append(name, values);
+        }
+        values.push((name, Figure::Bound(self.bound, Box::new(Figure::of(self.value)))));
+    }
 }
 
 impl<F: Figures> Figures for Option<F> {

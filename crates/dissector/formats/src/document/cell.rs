@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kafkascope_base::measured::Bound;
 use kafkascope_base::text::escaped;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
@@ -72,6 +73,7 @@ fn formatted(cell: &Cell, names: &ShortNames, room: usize) -> String {
         Cell::Text(value) => return fitted(value, names, room),
         Cell::Names(items, has_more) => return list(items, *has_more, names, room),
         Cell::Phrase(phrase) => return phrase.text_with_name(&names.get(phrase.full_name())),
+        Cell::Bound(bound, number) => return with_sign(*bound, formatted(number, names, room)),
         Cell::Int(number @ 0..) => units::grouped(&mut text, number.cast_unsigned()),
         Cell::Size(bytes) => units::bytes(&mut text, *bytes),
         Cell::Duration(nanoseconds) if nanoseconds.saturating_abs() >= LONG => {
@@ -81,6 +83,14 @@ fn formatted(cell: &Cell, names: &ShortNames, room: usize) -> String {
         _ => return rows::plain(&cell.into(), escaped),
     }
     text
+}
+
+/// Puts `≥` or `≤` before the text of a number that is a bound.
+pub(super) fn with_sign(bound: Bound, number: String) -> String {
+    match bound.sign() {
+        Some(sign) => format!("{sign} {number}"),
+        None => number,
+    }
 }
 
 /// The beginning of a name, escaped.

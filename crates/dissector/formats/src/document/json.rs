@@ -104,9 +104,11 @@ impl<'a> Json<'a> {
 fn write_table(table: &Table, out: &mut dyn Write) -> io::Result<()> {
     let mut text = vec![b'['];
     let unfiltered = table.unfiltered_keys();
+    let bounds = table.bound_columns();
     for (position, row) in table.rows.iter().enumerate() {
         Breaks::BeforeItems.write_before(position, &mut text)?;
-        let cells = table.columns.iter().map(|column| (&*column.heading.key, column.cell(position).into()));
+        let columns = table.columns.iter().chain(&bounds);
+        let cells = columns.map(|column| (&*column.heading.key, column.cell(position).into()));
         let mark = row.is_others.then_some(("others", CellRef::Flag(true)));
         rows::json(&mut text, cells.chain(mark).chain(unfiltered.as_ref().map(|keys| (UNFILTERED, keys.into()))));
     }

@@ -96,7 +96,7 @@ fn rule(align: Align) -> &'static str {
 
 fn value(cell: &Cell, style: Style) -> String {
     match style {
-        Style::Data => rows::plain(&cell.into(), escaped),
+        Style::Data => cell::with_sign(cell.bound(), rows::plain(&cell.into(), escaped)),
         Style::Summary => escaped(&cell::text_in(style, cell, usize::MAX)),
     }
 }
