@@ -9,6 +9,7 @@ mod reader;
 mod tests;
 
 use kafkascope_base::duration::Duration;
+use kafkascope_base::measured::Measured;
 use kafkascope_index::{Entry, MessageIndex};
 use kafkascope_models::model::{Cause, GroupProtocol, Groups};
 use kafkascope_protocol::dissect::DecodeOptions;
@@ -79,12 +80,12 @@ pub(crate) struct Generation {
     pub(crate) group: String,
     pub(crate) protocol: GroupProtocol,
     pub(crate) number: i64,
-    pub(crate) cause: Cause,
+    pub(crate) cause: Option<Cause>,
     /// The client that caused it.
     pub(crate) client: Option<String>,
     /// Number of members, if the leader was captured.
     pub(crate) size: Option<u64>,
-    pub(crate) duration: Duration,
+    pub(crate) duration: Option<Measured<Duration>>,
 }
 
 impl Ladder {

@@ -103,7 +103,13 @@ impl Models {
             self.connections.message(message);
         }
         if needs.connections || needs.leaders {
-            self.nodes.learn_topology(message, &mut self.names, &mut self.timeline);
+            self.nodes.learn_topology(message, &self.names);
+        }
+        if needs.leaders {
+            self.nodes.learn_leaders(message, &mut self.names, &mut self.timeline);
+        }
+        if needs.groups && message.leaders.is_some() {
+            self.groups.metadata(message, &mut self.names);
         }
         if needs.findings || !message.statements.is_empty() {
             self.nodes.learn_membership(message, &self.coverage, &mut self.names, &mut self.timeline);

@@ -53,13 +53,14 @@ impl Membership {
                 if is_cancelled() {
                     return None;
                 }
-                // Only the last rebalance of a group can still change.
-                let latest = |group: &Symbol| follower.models.groups.get(*group)?.last_rebalance.as_ref();
-                if entry.index > last.index && !this.groups.iter().filter_map(latest).any(overlaps) {
+                // A rebalance can change until a later one is complete.
+                let latest = |group: &Symbol| follower.models.groups.last_rebalance(*group);
+                let may_change = |rebalance: &Rebalance| overlaps(rebalance) || !rebalance.is_complete;
+                if entry.index > last.index && !this.groups.iter().filter_map(latest).any(may_change) {
                     break;
                 }
             }
-            if is_with_coordinator(&entry)
+            if entry.key.is_some_and(Groups::reads_api)
                 && let Ok(message) = index.message(entry.index, &mut buffer)
             {
                 while let Some((_, event)) = events.next_if(|(before, _)| *before <= entry.index) {
@@ -114,8 +115,8 @@ fn generation(rebalance: &Rebalance, models: &Models) -> Generation {
         group: models.names.text(rebalance.group),
         protocol: rebalance.protocol,
         number: rebalance.generation,
-        cause: rebalance.cause,
-        client: rebalance.client.map(|client| models.names.client(client)),
+        cause: rebalance.cause(),
+        client: rebalance.client().map(|client| models.names.client(client)),
         size: rebalance.size,
         duration: rebalance.duration(),
     }

@@ -27,7 +27,7 @@ fn filters_and_scopes_change_no_facts() {
     };
     let whole = ladder(false, None);
     let all = generations(&whole);
-    assert_eq!((all[2].cause, all[2].client.as_deref()), (Cause::TimedOut, Some("thumbnails-2")));
+    assert_eq!((all[2].cause, all[2].client.as_deref()), (Some(Cause::TimedOut), Some("thumbnails-2")));
 
     let second = whole.arrows.iter().filter(|arrow| !arrow.generations.is_empty()).nth(1).unwrap().row.index;
     let filters: [(&str, Filter<'_>); 6] = [

@@ -4,13 +4,14 @@
 //! current state of a [`Group`] and of a [`Member`], and `history` records what has changed: in a [`GroupHistory`] for
 //! each group, and a [`MemberHistory`] for each client in it. The history is only kept with [`Needs::findings`].
 //!
-//! Members outside the capture are only known from the list that the leader of a classic group gets. The model keeps
+//! `generations` follows the coordinator's side of the same messages, and finds the rebalances. The model keeps
 //! 65,536 each of groups, members, rebalances and events of members (4,096 for one client), and the histories of 16,384
 //! groups. It reports when there were more.
 
 mod admissions;
 mod assignments;
 mod coordination;
+mod generations;
 mod group;
 mod group_history;
 mod history;
@@ -33,8 +34,8 @@ pub use self::admissions::Admission;
 use self::admissions::Admissions;
 pub use self::assignments::{Assignments, ForeignTopic};
 use self::coordination::{LastFetch, Step};
+use self::generations::TopicSizes;
 pub use self::group::Group;
-use self::group::Roster;
 pub use self::group_history::{GroupHistory, JoinWait, RebalanceSeries, Returner};
 use self::history::History;
 pub use self::history::StaticId;
@@ -46,15 +47,14 @@ use self::members::Members;
 pub use self::memberships::{MemberJoin, MemberLeave, Membership};
 pub use self::owners::{Owners, Tenure};
 pub use self::protocol::{GroupProtocol, is_heartbeat};
-pub use self::rebalance::{Cause, Rebalance};
+pub use self::rebalance::{Cause, Durations, Rebalance};
 pub use self::rejected_commits::{REBALANCE_ERRORS, RejectedCommits};
 use super::coverage::Coverage;
 use crate::observation::{Field, Instance, Needs, Observation, Place, Row, Symbol, Symbols};
 
-const MAX_REBALANCES: usize = 1 << 16;
 const MAX_MEMBER_IDS: usize = 1 << 18;
-/// Maximum number of member ids in the rosters of all groups together.
-const MAX_ROSTER_ENTRIES: usize = 1 << 20;
+/// Maximum number of members, partitions and triggers in the generations of all groups together.
+const MAX_GENERATION_ENTRIES: usize = 1 << 20;
 
 #[derive(Debug, Default)]
 pub struct Groups {
@@ -65,7 +65,8 @@ pub struct Groups {
     admissions: Admissions,
     /// The pairs of group and member id that [`Group::members`] has counted.
     counted_ids: Table<(Symbol, Symbol), (), MAX_MEMBER_IDS>,
-    roster_entries: usize,
+    generation_entries: usize,
+    topic_sizes: TopicSizes,
     /// A member or a rebalance didn't fit.
     has_overflowed: bool,
 }
@@ -93,6 +94,11 @@ impl Groups {
         protocol::is_for_coordinator(Some(key))
     }
 
+    /// Whether the model reads any messages of an API.
+    pub fn reads_api(key: ApiKey) -> bool {
+        Self::is_coordinator_api(key) || key == ApiKey::METADATA
+    }
+
     pub fn get(&self, name: Symbol) -> Option<&Group> {
         self.by_name.get(&name)
     }
@@ -110,6 +116,25 @@ impl Groups {
     /// The rebalances of all groups, in the order of their first responses.
     pub fn rebalances(&self) -> &[Rebalance] {
         &self.rebalances
+    }
+
+    pub fn last_rebalance(&self, group: Symbol) -> Option<&Rebalance> {
+        self.rebalances.get(self.get(group)?.generations.last_rebalance()?)
+    }
+
+    /// How long the rebalances of each group took.
+    pub fn rebalance_durations(&self) -> HashMap<Symbol, Durations> {
+        let mut by_group = HashMap::<Symbol, Durations>::default();
+        for rebalance in &self.rebalances {
+            by_group.entry(rebalance.group).or_default().add(rebalance);
+        }
+        for (name, durations) in &mut by_group {
+            let is_exact = self.get(*name).is_some_and(|group| group.generations.rebalances().is_exact());
+            if !is_exact || self.last_rebalance(*name).is_none() {
+                durations.add_unseen();
+            }
+        }
+        by_group
     }
 
     /// A number for the [`Member`] that sent a request. It stays the same when the member id changes.
@@ -196,6 +221,10 @@ impl Groups {
         }
     }
 
+    pub(super) fn metadata(&mut self, response: &Observation<'_>, names: &mut Symbols) {
+        self.topic_sizes.learn(response, names);
+    }
+
     pub(super) fn request(
         &mut self,
         request: &Observation<'_>,
@@ -213,16 +242,18 @@ impl Groups {
         if needs.findings {
             self.admissions.request(name, request);
         }
+        let size_before = self.size_of_generations(name);
         if request.key == Some(ApiKey::LEAVE_GROUP) {
             // Since version 3, one request can remove several members.
             for (row, id) in request.rows_with(Field::Member) {
                 if let Some(mut step) = self.step(name, row, request, request, needs) {
-                    step.leave(id, row.get(Field::Reason), last_fetch);
+                    step.leave(row, id, last_fetch);
                 }
             }
         } else if let Some(mut step) = self.step(name, request.top(), request, request, needs) {
             step.apply_request(coverage, last_fetch);
         }
+        self.limit_generations(name, size_before);
     }
 
     #[inline]
@@ -233,7 +264,9 @@ impl Groups {
         needs: Needs,
     ) -> GroupNews {
         let Some(name) = request.top().name(Field::Group) else { return GroupNews::default() };
+        let size_before = self.size_of_generations(name);
         let news = self.follow_response(name, request, response, needs).unwrap_or_default();
+        self.limit_generations(name, size_before);
         if needs.findings {
             self.admissions.response(name, request, response);
             self.history.record_response(name, request, response);
@@ -268,7 +301,7 @@ impl Groups {
     ) -> Option<Step<'s, 'p>> {
         let group = self.by_name.entry(name)?;
         let member = if protocol::is_about_membership(request.key) {
-            let member = self.members.identify(name, group.generation, row, request);
+            let member = self.members.identify(name, group.generation(), row, request);
             self.has_overflowed |= member.is_none();
             member?
         } else if request.key == Some(ApiKey::OFFSET_COMMIT) {
@@ -277,7 +310,15 @@ impl Groups {
             return None;
         };
         let history = needs.findings.then_some(&mut self.history);
-        Some(Step { group, member, request, message, history })
+        Some(Step {
+            group,
+            member,
+            request,
+            message,
+            history,
+            rebalances: &mut self.rebalances,
+            topic_sizes: &self.topic_sizes,
+        })
     }
 
     fn follow_response<'p>(
@@ -289,6 +330,9 @@ impl Groups {
     ) -> Option<GroupNews> {
         // A member has left as soon as it says so, because it may not wait for the response.
         if request.key == Some(ApiKey::LEAVE_GROUP) {
+            if response.error().is_some() {
+                self.by_name.find(&name)?.generations.refuse(request);
+            }
             return None;
         }
         let mut step = self.step(name, request.top(), request, response, needs)?;
@@ -297,62 +341,26 @@ impl Groups {
         if let Some(id) = step.member.id {
             self.members.learn_id(name, id, request.connection);
         }
-        self.read_roster(name, response);
-        if outcome.has_new_generation {
-            return Some(GroupNews { rebalance: self.list_rebalance(name), assigned });
+        if !outcome.has_rebalance {
+            return Some(GroupNews { rebalance: None, assigned });
         }
-        self.update_listed_rebalance(name);
-        Some(GroupNews { rebalance: None, assigned })
+        let position = self.by_name.get(&name)?.generations.last_rebalance();
+        self.has_overflowed |= position.is_none();
+        Some(GroupNews { rebalance: position.map(|position| NewRebalance { group: name, position }), assigned })
     }
 
-    /// Completes the last rebalance from the leader's list of members, which also has those outside the capture.
-    fn read_roster(&mut self, name: Symbol, response: &Observation<'_>) {
-        let ids: Vec<Symbol> = response.rows_with(Field::Peer).filter_map(|(_, id)| id.name()).collect();
-        if ids.is_empty() {
-            return;
-        }
+    fn size_of_generations(&self, name: Symbol) -> usize {
+        self.by_name.get(&name).map_or(0, |group| group.generations.size())
+    }
+
+    /// Makes a group forget its members if a message has taken all groups together beyond their limit.
+    fn limit_generations(&mut self, name: Symbol, size_before: usize) {
         let Some(group) = self.by_name.find(&name) else { return };
-        let Some(rebalance) = &mut group.last_rebalance else { return };
-        let roster = Roster::new(ids, group.generation);
-        let previous = std::mem::take(&mut group.roster);
-        rebalance.size = Some(roster.len() as u64);
-        if rebalance.cause == Cause::Unknown && roster.follows(&previous) {
-            if let Some(missing) = previous.first_missing_from(&roster) {
-                rebalance.client = self.members.with_id(name, missing).map(|member| member.client);
-                // A member that wasn't captured may have left properly.
-                rebalance.cause = if rebalance.client.is_some() { Cause::TimedOut } else { Cause::Gone };
-            } else if roster.len() > previous.len() {
-                rebalance.cause = Cause::Joined;
-            }
-        }
-        self.roster_entries -= previous.len();
-        if self.roster_entries + roster.len() <= MAX_ROSTER_ENTRIES {
-            self.roster_entries += roster.len();
-            group.roster = roster;
-        }
-    }
-
-    /// Adds the last rebalance of a group to the list of all, if there is room.
-    fn list_rebalance(&mut self, name: Symbol) -> Option<NewRebalance> {
-        let group = self.by_name.find(&name)?;
-        let position = self.rebalances.len();
-        if position >= MAX_REBALANCES {
-            group.listed_rebalance = None;
+        let of_others = self.generation_entries - size_before;
+        if of_others + group.generations.size() > MAX_GENERATION_ENTRIES {
+            group.generations.forget_members();
             self.has_overflowed = true;
-            return None;
         }
-        self.rebalances.push(group.last_rebalance?);
-        group.listed_rebalance = Some(position);
-        Some(NewRebalance { group: name, position })
-    }
-
-    fn update_listed_rebalance(&mut self, name: Symbol) {
-        if let Some(group) = self.by_name.get(&name)
-            && let Some(rebalance) = group.last_rebalance
-            && let Some(position) = group.listed_rebalance
-            && let Some(listed) = self.rebalances.get_mut(position)
-        {
-            *listed = rebalance;
-        }
+        self.generation_entries = of_others + group.generations.size();
     }
 }

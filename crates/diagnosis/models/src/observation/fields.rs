@@ -1,5 +1,7 @@
 //! The fields that observations have.
 
+use kafkascope_protocol::protocol::Plan;
+
 use super::EventType;
 
 /// What a selected value means. Fields with the same meaning have different names in different messages.
@@ -20,9 +22,13 @@ pub enum Field {
     Instance,
     /// A member in the list that the leader of a group gets.
     Peer,
+    /// The `group.instance.id` of such a member.
+    PeerInstance,
+    /// The leader is a static member that has restarted, and the assignment stays.
+    SkipAssignment,
     /// Above 0 if a member is assigned any partitions or tasks.
     Assigned,
-    /// A topic in the subscription of a member of a classic group, or in the assignment of a consumer.
+    /// A topic in the subscription of a member, or in the assignment of a consumer.
     Subscribed,
     AssignedTopic,
     /// Elements of arrays of partitions: assigned to a member, or removed from a fetch session.
@@ -157,6 +163,10 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("response", "assignment.topicPartitions", Field::Assigned),
     ("ConsumerGroupHeartbeatResponse", "assignment.topicPartitions.topicId", Field::AssignedTopic),
     ("ConsumerGroupHeartbeatResponse", "assignment.topicPartitions.partitions[]", Field::AssignedPartition),
+    ("ShareGroupHeartbeatResponse", "assignment.topicPartitions.topicId", Field::AssignedTopic),
+    ("ShareGroupHeartbeatResponse", "assignment.topicPartitions.partitions[]", Field::AssignedPartition),
+    ("request", "subscribedTopicNames[]", Field::Subscribed),
+    ("request", "subscribedTopicRegex", Field::Subscribed),
     ("StreamsGroupHeartbeatResponse", "activeTasks", Field::Assigned),
     ("StreamsGroupHeartbeatResponse", "status.statusCode", Field::Status),
     ("StreamsGroupHeartbeatResponse", "status.statusDetail", Field::StatusDetail),
@@ -240,6 +250,8 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("JoinGroupResponse", "generationId", Field::Generation),
     ("JoinGroupResponse", "protocolName", Field::ProtocolName),
     ("JoinGroupResponse", "members.memberId", Field::Peer),
+    ("JoinGroupResponse", "members.groupInstanceId", Field::PeerInstance),
+    ("JoinGroupResponse", "skipAssignment", Field::SkipAssignment),
     ("SyncGroupResponse", "assignment", Field::Assigned),
     ("LeaveGroupRequest", "members.memberId", Field::Member),
     ("LeaveGroupRequest", "members.groupInstanceId", Field::Instance),
@@ -350,17 +362,21 @@ impl Needs {
         self.groups || self.leaders || self.partitions && !self.resends
     }
 
+    /// Groups only need the partitions that Metadata lists.
+    pub(super) fn reads_leaders_of(self, plan: &Plan) -> bool {
+        self.leaders || (self.groups && &*plan.name == "MetadataResponse")
+    }
+
     pub(super) fn has(self, field: Field) -> bool {
         match field {
             _ if self.findings => true,
             Field::SoftwareName | Field::SoftwareVersion | Field::Acks => true,
             Field::Host | Field::Port | Field::NodeId => self.connections || self.leaders,
-            Field::Topics => self.leaders,
+            Field::Topics => self.leaders || self.groups,
+            Field::AssignedTopic | Field::AssignedPartition | Field::Subscribed => self.groups,
             Field::AbortedProducer | Field::AbortedFrom => self.batches,
             Field::ApiKey
             | Field::MaxVersion
-            | Field::AssignedTopic
-            | Field::AssignedPartition
             | Field::AddedPartition
             | Field::Sender
             | Field::Controller

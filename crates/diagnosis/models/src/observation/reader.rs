@@ -305,7 +305,7 @@ impl<'p> ObservationReader<'p> {
                 let Recipe { selection, validity, has_statements, command, refusals } =
                     self.selections.get_or_insert_with(plan, || Recipe {
                         selection: select(plan, message.side(), self.needs),
-                        validity: Validity::of(plan).filter(|_| self.needs.leaders),
+                        validity: if needs.reads_leaders_of(plan) { Validity::of(plan) } else { None },
                         has_statements: statements::are_in(plan),
                         command: command(&plan.name).filter(|_| self.needs.findings),
                         refusals: if needs.findings { Refusals::of(catalog, plan) } else { None },

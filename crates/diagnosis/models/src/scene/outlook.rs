@@ -113,8 +113,9 @@ impl Scene<'_> {
     /// Counts the members that took part in the last rebalance of a group, but whose requests aren't in the capture.
     fn absent_members(&self) -> Option<String> {
         let mut count: u64 = 0;
-        for (_, group) in self.connectivity.models.groups.all() {
-            if let Some(rebalance) = &group.last_rebalance
+        let groups = &self.connectivity.models.groups;
+        for (name, _) in groups.all() {
+            if let Some(rebalance) = groups.last_rebalance(*name)
                 && let Some(size) = rebalance.size
             {
                 count = count.saturating_add(size.saturating_sub(rebalance.joined));

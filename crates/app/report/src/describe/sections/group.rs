@@ -76,11 +76,12 @@ fn section(facts: &Facts<'_>, name: Symbol, activity: &Activity<'_>) -> Option<S
 }
 
 fn state(facts: &Facts<'_>, group: &Group) -> String {
+    let rebalances = group.captured_rebalances();
     joined([
         group.protocol.name().map(|protocol| format!("{protocol} protocol")),
         group.assignor.map(|assignor| format!("assignor {}", facts.names.text(assignor))),
         group.coordinator.map(|broker| format!("coordinator {broker}")),
-        (group.generation > 0).then(|| format!("generation {}", group.generation)),
-        (group.rebalances > 0).then(|| format!("{} captured", amount(group.rebalances, "rebalance"))),
+        (group.generation() > 0).then(|| format!("generation {}", group.generation())),
+        (rebalances > 0).then(|| format!("{} captured", amount(rebalances, "rebalance"))),
     ])
 }

@@ -4,7 +4,7 @@ use kafkascope_base::table::Align;
 use kafkascope_base::units::{self, counted};
 use kafkascope_base::width::width;
 use kafkascope_formats::shorten::ShortNames;
-use kafkascope_models::model::{Cause, GroupProtocol};
+use kafkascope_models::model::GroupProtocol;
 use kafkascope_query::row::Cell as Field;
 use kafkascope_render::regions::Region;
 use ratatui::style::Style;
@@ -89,20 +89,14 @@ fn generation_line(generation: &Generation, subject: &LadderSubject, window: usi
     let term = if generation.protocol == GroupProtocol::Classic { "generation" } else { "epoch" };
     let name = format!("{term} {}", generation.number);
     let group = matches!(subject, LadderSubject::Clients(_)).then(|| format!("group {}", generation.group));
-    let verb = match generation.cause {
-        Cause::Joined => Some("joined"),
-        Cause::Left => Some("left"),
-        Cause::Gone => Some("gone"),
-        Cause::TimedOut => Some("timed out"),
-        Cause::Rejoined => Some("rejoined"),
-        Cause::Unknown => None,
-    };
-    let cause = verb.map(|verb| format!("{} {verb}", generation.client.as_deref().unwrap_or("member")));
+    let member = generation.client.as_deref().unwrap_or("member");
+    let cause = generation.cause.map(|cause| cause.name().replacen("member", member, 1));
     let size = generation.size.map(|size| counted(size, "member", "members"));
-    let mut duration = "took ".to_owned();
-    units::latency(&mut duration, generation.duration.nanoseconds());
-    let facts: Vec<String> = [group, cause, size, Some(duration)].into_iter().flatten().collect();
-    let about = format!(": {} ", facts.join(", "));
+    let duration = generation.duration.map(|duration| {
+        format!("took {}", duration.map(|duration| units::text(units::latency, duration.nanoseconds())))
+    });
+    let facts: Vec<String> = [group, cause, size, duration].into_iter().flatten().collect();
+    let about = if facts.is_empty() { " ".to_owned() } else { format!(": {} ", facts.join(", ")) };
     let rest = window.saturating_sub(4 + width(&name) + width(&about));
     vec![
         (" ── ".to_owned(), theme.faint()),

@@ -37,6 +37,8 @@ pub(super) struct Churn<'a> {
     pub is_cooperative: bool,
     /// Number of rebalances that are explained by members that start or stop once.
     pub expected: u64,
+    /// The rebalances of the series.
+    pub rebalances: Vec<&'a Rebalance>,
     is_connect: bool,
 }
 
@@ -49,20 +51,24 @@ impl<'a> Churn<'a> {
         let mut all = Vec::new();
         for (group, history) in cx.groups.histories() {
             let rebalances = by_group.remove(&group).unwrap_or_default();
-            all.push(Self::new(group, cx.assignor(group), history.longest_series(), &rebalances));
+            all.push(Self::new(group, cx.assignor(group), history.longest_series(), rebalances));
         }
         all
     }
 
-    fn new(group: Symbol, assignor: &[u8], series: &'a RebalanceSeries, rebalances: &[&Rebalance]) -> Self {
+    fn new(group: Symbol, assignor: &[u8], series: &'a RebalanceSeries, mut rebalances: Vec<&'a Rebalance>) -> Self {
+        let times = series.rebalances.times;
+        rebalances.retain(|rebalance| {
+            times.is_some_and(|(first, last)| rebalance.end >= first && rebalance.first_sign <= last)
+        });
         // These are the incremental protocols of Kafka Connect (KIP-415).
         let is_connect = matches!(assignor, b"compatible" | b"sessioned");
         let is_cooperative = is_connect || assignor == STREAMS_ASSIGNOR || assignor.starts_with(b"cooperative");
         let rebalances_per_change = if is_cooperative { COOPERATIVE_REBALANCES_PER_CHANGE } else { 1 };
-        let outside = OutsideCauses::count(series, rebalances);
+        let outside = OutsideCauses::count(&rebalances);
         let changes = series.turnover + outside.scaling;
         let expected = changes * rebalances_per_change + outside.unknown.min(MAX_EXPECTED_OF_UNKNOWN_CAUSE);
-        Self { group, series, is_cooperative, expected, is_connect }
+        Self { group, series, is_cooperative, expected, rebalances, is_connect }
     }
 
     /// Whether the group rebalanced at least `min_unexpected` times more than expected, and not as a matter of routine.
@@ -85,11 +91,12 @@ impl<'a> Churn<'a> {
 
     /// The reason for the last rebalance, unless it only says that a member followed the coordinator.
     fn reason(&self, cx: &Context<'_>) -> Option<Symbol> {
-        let text = cx.bytes(self.series.last_reason);
+        let reason = self.rebalances.last()?.request?.reason;
+        let text = cx.bytes(reason);
         if text == b"group is already rebalancing" || text.starts_with(b"need to re-join with the given member-id") {
             return None;
         }
-        self.series.last_reason
+        reason
     }
 
     pub(super) fn report<'c>(&self, cases: &'c mut Cases, figures: impl Figures) -> &'c mut Case {
@@ -113,12 +120,11 @@ struct OutsideCauses {
 }
 
 impl OutsideCauses {
-    fn count(series: &RebalanceSeries, rebalances: &[&Rebalance]) -> Self {
+    fn count(rebalances: &[&Rebalance]) -> Self {
         let mut counts = Self::default();
-        let Some((first, last)) = series.rebalances.times else { return counts };
         let mut sizes_since_peak: Option<RangeInclusive<u64>> = None;
-        for rebalance in rebalances.iter().filter(|rebalance| rebalance.end >= first && rebalance.start <= last) {
-            let is_from_outside = rebalance.client.is_none();
+        for rebalance in rebalances {
+            let is_from_outside = rebalance.request.is_none() && rebalance.client().is_none();
             let Some(size) = rebalance.size else {
                 counts.unknown += u64::from(is_from_outside);
                 continue;

@@ -4,7 +4,8 @@
 //! once. A rolling restart, in which no member comes back more than once, isn't reported. Groups with a cooperative
 //! assignor are left to `cooperative-churn`.
 
-use kafkascope_models::model::GroupProtocol;
+use kafkascope_base::measured::Measured;
+use kafkascope_models::model::{Durations, GroupProtocol};
 
 use super::common::{Churn, Triggers};
 use crate::prelude::*;
@@ -13,7 +14,7 @@ figures! {
     #[fills("Summary")]
     struct RebalanceLoop {
         /// The total time for which the members didn't consume. Only classic rebalances stop them all.
-        stopped: Option<Duration>,
+        stopped: Option<Measured<Duration>>,
         triggers: Triggers,
     }
 }
@@ -23,8 +24,11 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         if churn.is_cooperative || !churn.is_loop(cx.threshold("count")) {
             continue;
         }
-        let stopped = churn.series.classic_duration;
-        let figures = RebalanceLoop { stopped: stopped.is_positive().then_some(stopped), triggers: churn.triggers(cx) };
+        let mut stopped = Durations::default();
+        for rebalance in churn.rebalances.iter().filter(|rebalance| rebalance.protocol == GroupProtocol::Classic) {
+            stopped.add(rebalance);
+        }
+        let figures = RebalanceLoop { stopped: stopped.sum(), triggers: churn.triggers(cx) };
         // With a `group.instance.id`, share consumers don't start, and those of KIP-848 can't rejoin right after a crash.
         let is_classic = cx.groups.get(churn.group).map(|group| group.protocol == GroupProtocol::Classic);
         churn.report(cases, figures).situation("the group is classic", is_classic);

@@ -7,17 +7,17 @@
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
-use kafkascope_query::codes::{FENCED_MEMBER_EPOCH, REBALANCE_IN_PROGRESS, UNKNOWN_MEMBER_ID};
+use kafkascope_query::codes::{FENCED_MEMBER_EPOCH, UNKNOWN_MEMBER_ID};
 
-use super::group::{Caller, Group, Trigger};
+use super::generations::{Answer, Generations, TopicSizes};
+use super::group::{Caller, Group};
 use super::history::{Change, History, Occasion};
 use super::members::{Member, Presence};
-use super::protocol::{GroupProtocol, is_heartbeat};
-use super::rebalance::Cause;
+use super::protocol::{GroupProtocol, JOIN_EPOCH, assigned_topics, is_heartbeat};
+use super::rebalance::Rebalance;
 use crate::model::coverage::{Aspect, Coverage, Moment};
-use crate::observation::{Fact, Field, Instance, Observation, Symbol};
+use crate::observation::{Fact, Field, Instance, Observation, Row, Symbol};
 
-const JOIN_EPOCH: i64 = 0;
 /// With this epoch, a static member leaves for a restart. It keeps its partitions while it is away.
 const STATIC_LEAVE_EPOCH: i64 = -2;
 
@@ -32,12 +32,14 @@ pub(super) struct Step<'s, 'p> {
     /// The request itself, or its response.
     pub message: &'s Observation<'p>,
     pub history: Option<&'s mut History>,
+    pub rebalances: &'s mut Vec<Rebalance>,
+    pub topic_sizes: &'s TopicSizes,
 }
 
 /// What a response has brought.
 #[derive(Default)]
 pub(super) struct Outcome {
-    pub has_new_generation: bool,
+    pub has_rebalance: bool,
     pub has_assignment: bool,
 }
 
@@ -50,8 +52,9 @@ impl<'p> Step<'_, 'p> {
             && generation.is_some_and(i64::is_negative)
             && let Some(id) = fields.get(Field::Member)
         {
-            return self.leave(id, None, last_fetch);
+            return self.leave(fields, id, last_fetch);
         }
+        self.group.generations.request(self.group.protocol, self.request);
         self.member.learn_timeouts(fields);
 
         let id = fields.name(Field::Member);
@@ -63,10 +66,8 @@ impl<'p> Step<'_, 'p> {
 
         if self.is_join_group() || (self.is_heartbeat() && generation == Some(JOIN_EPOCH)) {
             let was_member = has_known_id && self.member.is_present();
-            let cause = if was_member { Cause::Rejoined } else { Cause::Joined };
             self.member.is_joining = true;
             self.group.last_caller = Some(Caller { client: self.member.client, time: self.request.time, was_member });
-            self.expect_rebalance(cause, fields.name(Field::Reason));
         } else if self.member.presence == Presence::Unknown && generation.is_some_and(i64::is_positive) {
             // The member joined before the capture began.
             self.member.id = id;
@@ -75,14 +76,19 @@ impl<'p> Step<'_, 'p> {
         }
     }
 
-    pub(super) fn leave(&mut self, id: &Fact<'p>, reason: Option<&Fact<'p>>, last_fetch: LastFetch<'_>) {
+    /// `row` is the part of the request that names the member.
+    pub(super) fn leave(&mut self, row: Row<'_, 'p>, id: &Fact<'p>, last_fetch: LastFetch<'_>) {
         self.group.last_caller = Some(Caller { client: self.member.client, time: self.request.time, was_member: true });
         if self.request.top().int(Field::Generation) != Some(STATIC_LEAVE_EPOCH) {
-            self.expect_rebalance(Cause::Left, reason.and_then(Fact::name));
+            self.group.generations.leave(self.group.protocol, self.request, row);
         }
         self.set_presence(Presence::Away);
         self.member.last_contact = None;
-        self.record(Change::Left { id, reason, last_fetch: last_fetch(self.request.instance()) });
+        self.record(Change::Left {
+            id,
+            reason: row.get(Field::Reason),
+            last_fetch: last_fetch(self.request.instance()),
+        });
     }
 
     /// Measures the time since the member's previous contact, unless the capture has missed requests since then.
@@ -105,11 +111,12 @@ impl Step<'_, '_> {
         if self.member.is_present() {
             self.member.last_contact = Some(Moment::of(response));
         }
+        if let Some(error) = response.error() {
+            let (generations, answer) = self.answer();
+            generations.failure(&answer, error);
+        }
         match response.error() {
             None if response.is_decoded && requested >= 0 => return self.apply_success(requested),
-            Some(REBALANCE_IN_PROGRESS) if requested >= self.group.generation => {
-                self.expect_rebalance(Cause::Unknown, None);
-            }
             // Several requests can fail because of the same removal. Only the first finds the member present.
             Some(UNKNOWN_MEMBER_ID | FENCED_MEMBER_EPOCH) if self.member.is_present() => {
                 self.set_presence(Presence::Away);
@@ -124,10 +131,6 @@ impl Step<'_, '_> {
     /// Applies a response without an error. `requested` is the generation in its request.
     fn apply_success(&mut self, requested: i64) -> Outcome {
         let response = self.message;
-        if requested > self.group.generation {
-            // The rebalance that led to this generation wasn't captured.
-            self.group.enter_generation(requested, response.time);
-        }
         let granted = response.top().int(Field::Generation).unwrap_or(requested.max(self.member.generation));
         let id = response.top().name(Field::Member).or_else(|| self.request.top().name(Field::Member));
         let is_joining = self.is_join_group() || (self.is_heartbeat() && requested == JOIN_EPOCH);
@@ -139,17 +142,20 @@ impl Step<'_, '_> {
         }
         self.learn_settings();
 
-        let has_new_generation = is_recreated || granted > self.group.generation;
-        if has_new_generation {
-            self.group.begin_rebalance(self.member.group, granted, response);
+        let rebalances_before = self.group.captured_rebalances();
+        let (generations, mut answer) = self.answer();
+        generations.success(&mut answer);
+        let has_rebalance = self.group.captured_rebalances() > rebalances_before;
+        if has_rebalance {
             self.record(Change::RebalanceBegan);
         }
 
         let previous = std::mem::replace(&mut self.member.generation, granted);
         let has_advanced = granted != previous && granted > requested;
         let assigned_topics = assigned_topics(response);
-        if self.is_join_group() || has_advanced || assigned_topics.is_some() {
-            self.take_part_in_rebalance(previous);
+        let has_news = self.is_join_group() || has_advanced || assigned_topics.is_some();
+        if has_news && granted == self.group.generation() && self.group.captured_rebalances() > 0 {
+            self.record(Change::RebalanceContinued);
         }
         if is_joining {
             self.join(id);
@@ -158,21 +164,21 @@ impl Step<'_, '_> {
             self.member.has_empty_assignment = topics <= 0;
             self.record(Change::Assigned);
         }
-        Outcome { has_new_generation, has_assignment: assigned_topics.is_some() }
+        Outcome { has_rebalance, has_assignment: assigned_topics.is_some() }
     }
 
     /// Whether the generation that a member gets for joining shows that the group was deleted and created again. That
     /// also happens when an empty group changes its protocol.
     fn shows_recreated_group(&self, granted: i64, id: Option<Symbol>) -> bool {
-        let is_used_generation = (1..=self.group.generation).contains(&granted);
+        let is_used_generation = (1..=self.group.generation()).contains(&granted);
         // The response to such an early request may just have been overtaken by a later one.
-        let predates_generation = self.request.time < self.group.generation_time;
+        let predates_generation = self.request.time < self.group.generations.since();
         if !is_used_generation || predates_generation {
             return false;
         }
         let is_new_member = !self.member.is_present() || self.member.id != id;
         let is_static = self.request.top().name(Field::Instance).is_some();
-        if granted == self.group.generation {
+        if granted == self.group.generation() {
             // Static members return to their generation, and the newer protocols may put off the next assignment.
             is_new_member && !is_static && self.other_members() == 0
         } else if self.is_heartbeat() {
@@ -200,35 +206,6 @@ impl Step<'_, '_> {
         }
     }
 
-    /// Adds the exchange to the group's last rebalance, if the member has the generation of that rebalance.
-    fn take_part_in_rebalance(&mut self, previous_generation: i64) {
-        let is_new_to_generation = self.member.generation != previous_generation;
-        // Static members get the current generation from JoinGroup when they return or are replaced, however much later.
-        let is_static = self.request.top().name(Field::Instance).is_some();
-        let is_return = is_static && self.is_join_group() && self.request.time > self.group.generation_time;
-        let extends_rebalance =
-            (is_new_to_generation && !is_return) || (self.member.is_settling && !self.is_join_group());
-        let may_get_assignment = self.is_join_group() || self.is_heartbeat();
-
-        let Some(rebalance) = &mut self.group.last_rebalance else { return };
-        if rebalance.generation != self.member.generation {
-            return;
-        }
-        let duration_before = rebalance.duration();
-        rebalance.is_selected |= self.request.is_match || self.message.is_match;
-        if is_new_to_generation {
-            rebalance.joined += 1;
-        }
-        if extends_rebalance {
-            rebalance.start = rebalance.start.min(self.request.time);
-            rebalance.end = rebalance.end.max(self.message.time);
-            self.member.is_settling = may_get_assignment;
-        }
-        let duration = rebalance.duration();
-        self.group.longest_rebalance = self.group.longest_rebalance.max(Some(duration));
-        self.record(Change::RebalanceContinued { longer_by: duration - duration_before });
-    }
-
     /// Applies a granted request to join.
     fn join(&mut self, id: Option<Symbol>) {
         // Classic members send JoinGroup in every rebalance, without having been away.
@@ -245,9 +222,6 @@ impl Step<'_, '_> {
             self.record(Change::Entered { was_away });
         }
         if self.is_join_group() {
-            // If the trigger of this request is still pending, the coordinator has answered without a rebalance.
-            let client = Some(self.member.client);
-            self.group.trigger.take_if(|trigger| trigger.client == client && trigger.cause != Cause::Left);
             self.record(Change::JoinGroupGranted);
         }
     }
@@ -283,14 +257,17 @@ impl<'p> Step<'_, 'p> {
         self.member.non_classic_in = is_non_classic.then_some(self.group.incarnation);
     }
 
-    fn expect_rebalance(&mut self, cause: Cause, reason: Option<Symbol>) {
-        self.group.expect_rebalance(Trigger {
-            cause,
-            client: if cause == Cause::Unknown { None } else { Some(self.member.client) },
-            reason,
-            is_selected: self.message.is_match,
-            generation: self.group.generation,
-        });
+    /// The generations of the group, and the exchange as they need it.
+    fn answer(&mut self) -> (&mut Generations, Answer<'_, 'p>) {
+        let answer = Answer {
+            group: self.member.group,
+            protocol: self.group.protocol,
+            request: self.request,
+            response: self.message,
+            rebalances: self.rebalances,
+            topic_sizes: self.topic_sizes,
+        };
+        (&mut self.group.generations, answer)
     }
 
     fn record(&mut self, change: Change<'_, 'p>) {
@@ -299,12 +276,4 @@ impl<'p> Step<'_, 'p> {
             history.record(change, self.member, occasion);
         }
     }
-}
-
-/// The number of topics in the assignment of a response, if it has an assignment.
-fn assigned_topics(response: &Observation<'_>) -> Option<i64> {
-    response.top().int(Field::Assigned).or_else(|| {
-        let (_, topics) = response.rows_with(Field::Assigned).next()?;
-        Some(topics.int())
-    })
 }

@@ -9,9 +9,8 @@ use kafkascope_base::time::Time;
 
 use super::group::Group;
 use super::members::Member;
-use super::protocol::GroupProtocol;
 use crate::model::common::{Bursts, Details, Tally};
-use crate::observation::{Client, Field, Instance, Observation, Symbol};
+use crate::observation::{Client, Field, Instance, Observation};
 
 /// So long a time without a rebalance ends a series. It is a margin over the default `max.poll.interval.ms` of 5 minutes,
 /// which is the period at which a slow consumer causes rebalances.
@@ -39,15 +38,11 @@ pub struct RebalanceSeries {
     pub rebalances: Tally,
     /// How often a member entered the group for the first time, or went away without coming back.
     pub turnover: u64,
-    /// The total duration of the rebalances in the classic protocol.
-    pub classic_duration: Duration,
     /// The member that came back most often.
     pub returner: Option<Returner>,
     /// All clients that came back during this series, and how often they did so together.
     pub returners: Details<Client>,
     pub returns: u64,
-    /// The reason that a member gave for the last rebalance.
-    pub last_reason: Option<Symbol>,
 }
 
 impl AsRef<Tally> for RebalanceSeries {
@@ -99,19 +94,14 @@ impl GroupHistory {
         self.longest_wait.as_ref()
     }
 
-    pub(super) fn begin_rebalance(&mut self, group: &Group, response: &Observation<'_>) {
+    pub(super) fn begin_rebalance(&mut self, response: &Observation<'_>) {
         self.previous_generation = self.previous_generation.end..response.time;
         let series = self.series.at(response.time, MAX_PAUSE_IN_SERIES);
         series.rebalances.add(response, response.top().get(Field::Generation));
-        series.last_reason = group.last_rebalance.and_then(|rebalance| rebalance.reason);
     }
 
-    pub(super) fn continue_rebalance(&mut self, group: &Group, response: &Observation<'_>, longer_by: Duration) {
-        let series = &mut self.series.current;
-        series.rebalances.include(response);
-        if group.protocol == GroupProtocol::Classic {
-            series.classic_duration += longer_by;
-        }
+    pub(super) fn continue_rebalance(&mut self, response: &Observation<'_>) {
+        self.series.current.rebalances.include(response);
     }
 
     pub(super) fn count_entry(&mut self, member: &Member, was_away: bool) {
@@ -154,8 +144,8 @@ impl GroupHistory {
         if came_late && !last_caller.was_member {
             return;
         }
-        if self.counted_generation != group.generation {
-            self.counted_generation = group.generation;
+        if self.counted_generation != group.generation() {
+            self.counted_generation = group.generation();
             self.waits.add(response, response.top().get(Field::Generation));
         }
         if self.longest_wait.as_ref().is_none_or(|longest| duration > longest.duration) {

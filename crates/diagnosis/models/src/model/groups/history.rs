@@ -2,7 +2,6 @@
 
 use arrayvec::ArrayVec;
 use kafkascope_base::bounded::SmallTable;
-use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::{COORDINATOR_NOT_AVAILABLE, FENCED_INSTANCE_ID, NOT_COORDINATOR, UNRELEASED_INSTANCE_ID};
@@ -40,7 +39,7 @@ pub(super) enum Change<'m, 'p> {
     /// The member is the first to get a new generation.
     RebalanceBegan,
     /// The member takes part in the last rebalance.
-    RebalanceContinued { longer_by: Duration },
+    RebalanceContinued,
     /// The member has entered the group. It `was_away` if it had left or been removed before.
     Entered { was_away: bool },
     /// The member got a generation in response to JoinGroup, whether it is new to the group or not.
@@ -93,8 +92,8 @@ impl History {
         let (_, group_history) = self.groups.row(member.group);
 
         match change {
-            Change::RebalanceBegan => group_history.begin_rebalance(group, message),
-            Change::RebalanceContinued { longer_by } => group_history.continue_rebalance(group, message, longer_by),
+            Change::RebalanceBegan => group_history.begin_rebalance(message),
+            Change::RebalanceContinued => group_history.continue_rebalance(message),
             Change::Entered { was_away } => {
                 group_history.count_entry(member, was_away);
                 if was_away {

@@ -34,8 +34,6 @@ pub struct Member {
     pub(super) joined: Option<Time>,
     /// It has asked to join, and that hasn't been granted yet.
     pub(super) is_joining: bool,
-    /// The next assignment that it gets is part of the last rebalance.
-    pub(super) is_settling: bool,
     /// The incarnation of its group in which it counts as present with a protocol other than the classic one.
     pub(super) non_classic_in: Option<u64>,
 
@@ -80,7 +78,6 @@ impl Member {
             entries: 0,
             joined: None,
             is_joining: false,
-            is_settling: false,
             non_classic_in: None,
             session_timeout: None,
             rebalance_timeout: None,
@@ -193,11 +190,7 @@ impl Members {
         self.by_connection.insert(request.connection, number);
 
         let member = self.all.get_mut(number)?;
-        if member.connection != Some(request.connection) {
-            member.connection = Some(request.connection);
-            // On a new connection, the coordinator repeats the assignment.
-            member.is_settling = false;
-        }
+        member.connection = Some(request.connection);
         member.host = request.client.ip();
         member.static_id = row.name(Field::Instance);
         Some(member)

@@ -2,6 +2,11 @@
 
 use kafkascope_protocol::protocol::ApiKey;
 
+use crate::observation::{Field, Observation};
+
+/// With this epoch, a heartbeat asks to join.
+pub(super) const JOIN_EPOCH: i64 = 0;
+
 /// How the members of a group coordinate, named like the setting `group.protocol` of consumers.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum GroupProtocol {
@@ -56,4 +61,12 @@ pub(super) fn is_commit(key: Option<ApiKey>) -> bool {
 
 pub(super) fn is_for_coordinator(key: Option<ApiKey>) -> bool {
     is_about_membership(key) || is_commit(key) || key == Some(ApiKey::OFFSET_FETCH)
+}
+
+/// The number of topics in the assignment of a response, if it has an assignment.
+pub(super) fn assigned_topics(response: &Observation<'_>) -> Option<i64> {
+    response.top().int(Field::Assigned).or_else(|| {
+        let (_, topics) = response.rows_with(Field::Assigned).next()?;
+        Some(topics.int())
+    })
 }

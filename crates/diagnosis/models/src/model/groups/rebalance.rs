@@ -1,6 +1,7 @@
-//! One rebalance of a group, and its cause.
+//! One rebalance of a group: what began it, and how long it took.
 
 use kafkascope_base::duration::Duration;
+use kafkascope_base::measured::{Bound, Measured};
 use kafkascope_base::time::Time;
 
 use super::protocol::GroupProtocol;
@@ -12,13 +13,16 @@ pub struct Rebalance {
     pub group: Symbol,
     pub protocol: GroupProtocol,
     pub generation: i64,
-    /// The first request to join, and the last response with an assignment.
-    pub start: Time,
+    /// What made the coordinator begin it, if the capture proves that.
+    pub origin: Option<Origin>,
+    /// The earliest request with which a captured member has asked for it. An unseen event may have come first.
+    pub request: Option<Origin>,
+    /// The first message that shows that it is under way.
+    pub first_sign: Time,
+    /// The last captured response that gave a member this generation or its assignment.
     pub end: Time,
-    pub cause: Cause,
-    /// The client that caused it, and the reason that it gave.
-    pub client: Option<Client>,
-    pub reason: Option<Symbol>,
+    /// All members were captured getting their assignments, so that `end` is the true end.
+    pub is_complete: bool,
     /// Number of the first response with the generation.
     pub message: u64,
     /// Members that were captured joining it.
@@ -29,9 +33,134 @@ pub struct Rebalance {
     pub is_selected: bool,
 }
 
+/// The event that began a rebalance.
+#[derive(Debug, Clone, Copy)]
+pub struct Origin {
+    pub cause: Cause,
+    /// The member that it was about, and the reason that this one gave.
+    pub client: Option<Client>,
+    pub reason: Option<Symbol>,
+    pub start: Start,
+}
+
+/// When the coordinator began a rebalance.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Start {
+    At(Time),
+    /// A session could have expired from this time on. No message shows when it did.
+    NotBefore(Time),
+    Unknown,
+}
+
+impl Origin {
+    /// An event that the capture shows only by its effect.
+    pub(super) fn unseen(cause: Cause, client: Option<Client>) -> Self {
+        Self { cause, client, reason: None, start: Start::Unknown }
+    }
+}
+
 impl Rebalance {
-    pub fn duration(&self) -> Duration {
-        self.end - self.start
+    pub fn cause(&self) -> Option<Cause> {
+        Some(self.origin?.cause)
+    }
+
+    pub fn client(&self) -> Option<Client> {
+        self.origin?.client
+    }
+
+    /// The time from which its [duration](Self::duration) counts.
+    pub fn start(&self) -> Time {
+        match self.origin.map(|origin| origin.start) {
+            Some(Start::At(time)) => time,
+            Some(Start::NotBefore(time)) if self.is_complete => time,
+            _ => self.first_sign,
+        }
+    }
+
+    /// The time from its start until the last member had its assignment. `None` if the capture has only one moment of it.
+    pub fn duration(&self) -> Option<Measured<Duration>> {
+        let value = self.end - self.start();
+        let bound = match self.origin.map(|origin| origin.start) {
+            Some(Start::At(_)) if self.is_complete => Bound::Exact,
+            Some(Start::NotBefore(_)) if self.is_complete => Bound::AtMost,
+            _ if value.is_positive() => Bound::AtLeast,
+            _ => return None,
+        };
+        Some(Measured { value, bound })
+    }
+
+    /// The least that it can have taken.
+    fn min_duration(&self) -> Duration {
+        self.duration().and_then(Measured::minimum).unwrap_or(self.end - self.first_sign)
+    }
+}
+
+/// The durations of several rebalances, from which their sum and their maximum follow.
+#[derive(Debug, Clone, Copy)]
+pub struct Durations {
+    sum: Interval,
+    longest: Interval,
+}
+
+/// Where a duration lies.
+#[derive(Debug, Clone, Copy)]
+struct Interval {
+    min: Duration,
+    /// `None` if it may be of any length.
+    max: Option<Duration>,
+}
+
+impl Interval {
+    const ZERO: Self = Self { min: Duration::ZERO, max: Some(Duration::ZERO) };
+
+    fn of(rebalance: &Rebalance) -> Self {
+        let max = match rebalance.duration() {
+            Some(Measured { value, bound: Bound::Exact | Bound::AtMost }) => Some(value),
+            _ => None,
+        };
+        Self { min: rebalance.min_duration(), max }
+    }
+
+    fn combine(self, other: Self, operation: fn(Duration, Duration) -> Duration) -> Self {
+        let max = self.max.zip(other.max).map(|(own, other)| operation(own, other));
+        Self { min: operation(self.min, other.min), max }
+    }
+
+    fn measured(self) -> Option<Measured<Duration>> {
+        let figure = match self.max {
+            Some(max) if max == self.min => Measured::exact(max),
+            Some(max) => Measured::at_most(max),
+            None => Measured::at_least(self.min),
+        };
+        figure.value.is_positive().then_some(figure)
+    }
+}
+
+impl Default for Durations {
+    fn default() -> Self {
+        Self { sum: Interval::ZERO, longest: Interval::ZERO }
+    }
+}
+
+impl Durations {
+    pub fn add(&mut self, rebalance: &Rebalance) {
+        let interval = Interval::of(rebalance);
+        self.sum = self.sum.combine(interval, |own, other| own + other);
+        self.longest = self.longest.combine(interval, Duration::max);
+    }
+
+    /// Allows for rebalances that the capture doesn't have.
+    pub(super) fn add_unseen(&mut self) {
+        self.sum.max = None;
+        self.longest.max = None;
+    }
+
+    pub fn sum(&self) -> Option<Measured<Duration>> {
+        self.sum.measured()
+    }
+
+    pub fn longest(&self) -> Option<Measured<Duration>> {
+        self.longest.measured()
     }
 }
 
@@ -40,25 +169,25 @@ impl Rebalance {
 pub enum Cause {
     Joined,
     Left,
-    /// A member outside the capture is missing. It has left or timed out.
+    /// A member is missing, and the capture doesn't show whether it has left or timed out.
     Gone,
     /// A member is missing although it didn't leave.
     TimedOut,
     /// A member asked for it: its subscription or the metadata changed, or it has revoked partitions.
     Rejoined,
-    /// The capture only shows members that followed the coordinator.
-    Unknown,
+    /// The coordinator found other partitions in the subscribed topics. In classic groups, a member rejoins for that.
+    TopicChanged,
 }
 
 impl Cause {
-    pub fn name(self) -> Option<&'static str> {
+    pub fn name(self) -> &'static str {
         match self {
-            Self::Joined => Some("member joined"),
-            Self::Left => Some("member left"),
-            Self::Gone => Some("member gone"),
-            Self::TimedOut => Some("member timed out"),
-            Self::Rejoined => Some("member rejoined"),
-            Self::Unknown => None,
+            Self::Joined => "member joined",
+            Self::Left => "member left",
+            Self::Gone => "member gone",
+            Self::TimedOut => "member timed out",
+            Self::Rejoined => "member rejoined",
+            Self::TopicChanged => "topic changed",
         }
     }
 }

@@ -23,12 +23,7 @@ pub struct Detour {
 
 impl Nodes {
     /// Takes any message, before the other methods that feed the model get it.
-    pub(in crate::model) fn learn_topology(
-        &mut self,
-        message: &Observation<'_>,
-        names: &mut Symbols,
-        timeline: &mut Timeline,
-    ) {
+    pub(in crate::model) fn learn_topology(&mut self, message: &Observation<'_>, names: &Symbols) {
         let key = message.cluster;
         self.clusters.entry(key).or_insert_with(|| Cluster { key, ..Cluster::default() });
         // Responses to replicas have the addresses of internal listeners.
@@ -41,6 +36,14 @@ impl Nodes {
         {
             server.count_unanswered_write();
         }
+    }
+
+    pub(in crate::model) fn learn_leaders(
+        &mut self,
+        message: &Observation<'_>,
+        names: &mut Symbols,
+        timeline: &mut Timeline,
+    ) {
         self.leaders.apply_list(message, names, timeline);
     }
 

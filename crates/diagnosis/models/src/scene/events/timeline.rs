@@ -33,7 +33,7 @@ impl TimelineEvent {
     /// When it began and ended. Only a rebalance takes time.
     pub fn period(&self, groups: &Groups) -> (Time, Time) {
         match self.rebalance(groups) {
-            Some(rebalance) => (rebalance.start, rebalance.end),
+            Some(rebalance) => (rebalance.start(), rebalance.end),
             None => (self.message.time, self.message.time),
         }
     }
@@ -49,13 +49,10 @@ impl TimelineEvent {
         match &self.kind {
             EventKind::Rebalance(_) => {
                 let Some(rebalance) = self.rebalance(&models.groups) else { return String::new() };
-                let Rebalance { group, generation, cause, .. } = *rebalance;
-                let group = names.quoted(group);
-                format!(
-                    "group {group} rebalanced to generation {generation} in {}{}",
-                    rebalance.duration(),
-                    after(cause)
-                )
+                let group = names.quoted(rebalance.group);
+                let duration = rebalance.duration().map(|duration| format!(" in {duration}")).unwrap_or_default();
+                let cause = rebalance.cause().map(after).unwrap_or_default();
+                format!("group {group} rebalanced to generation {}{duration}{cause}", rebalance.generation)
             }
             EventKind::Leader { before, after } => {
                 format!("leader changed from {} to {}", broker_or_none(*before), broker_or_none(*after))
@@ -97,7 +94,7 @@ fn after(cause: Cause) -> &'static str {
         Cause::Gone => " after a member left or timed out",
         Cause::TimedOut => " after a member timed out",
         Cause::Rejoined => " after a member rejoined",
-        Cause::Unknown => "",
+        Cause::TopicChanged => " after a topic changed",
     }
 }
 

@@ -374,7 +374,7 @@ fn end_of_tenure(models: &Models, tenure: &Tenure) -> Option<Time> {
     let until = tenure.until.filter(|until| capture_end - until.time > EDGE)?;
     let holder = models.clients.instances.get(&tenure.instance);
     let has_new_assignment = holder.is_some_and(|holder| holder.last_assignment >= Some(until.time));
-    let rebalance = models.groups.get(tenure.group).and_then(|group| group.last_rebalance);
+    let rebalance = models.groups.last_rebalance(tenure.group);
     let has_unseen_members = rebalance.is_some_and(|rebalance| rebalance.size > Some(rebalance.joined));
     (has_new_assignment || has_unseen_members).then_some(until.time)
 }

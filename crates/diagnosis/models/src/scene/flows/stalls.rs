@@ -218,7 +218,7 @@ impl<'a> Holder<'a> {
     }
 
     fn has_rebalanced_after(&self, time: Time) -> bool {
-        let rebalance = self.reader.group.and_then(|group| self.models.groups.get(group)?.last_rebalance);
+        let rebalance = self.reader.group.and_then(|group| self.models.groups.last_rebalance(group));
         rebalance.is_some_and(|rebalance| rebalance.end > time)
     }
 

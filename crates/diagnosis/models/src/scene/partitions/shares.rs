@@ -148,7 +148,7 @@ impl<'s> Handover<'s> {
     /// `None` if the two may be unrelated consumers: on one host, these often share their library's default id.
     fn cause(&self, models: &Models, group: Option<&Group>) -> Option<Cause> {
         let has_members = group.is_some_and(|group| group.members > 0);
-        let has_rebalanced = group.is_some_and(|group| group.last_rebalance.is_some());
+        let has_rebalanced = group.is_some_and(|group| group.captured_rebalances() > 0);
         let closed = models.connections.get(self.earlier.connection).and_then(|connection| connection.closed);
         let has_quit = closed.is_some_and(|(time, by)| time <= self.first_of_later.time && by != Some(Side::Response));
 

@@ -1,0 +1,253 @@
+//! The generations of one group, as its coordinator goes through them.
+//!
+//! A rebalance begins with a [`Trigger`], and ends when the last member has its assignment. A capture may lack either,
+//! and any of the members, so each of these facts needs a proof. `classic` finds it in the leader's list of members, and
+//! `epochs` in the numbers of epochs and in the partitions that members hold. Addresses prove little: a host can have
+//! some of the members, or all.
+//!
+//! The states and rules are those of Kafka's `GroupMetadataManager`. "Generation" stands for epochs as well.
+
+mod classic;
+mod epochs;
+mod holdings;
+mod roster;
+mod triggers;
+
+use kafkascope_base::measured::Measured;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::codes::{MEMBER_ID_REQUIRED, NOT_COORDINATOR};
+
+use self::classic::Classic;
+use self::epochs::Epochs;
+pub(super) use self::holdings::TopicSizes;
+use self::roster::Roster;
+use self::triggers::{Trigger, Triggers};
+use super::protocol::{GroupProtocol, JOIN_EPOCH, is_heartbeat};
+use super::rebalance::{Cause, Rebalance};
+use crate::observation::{Field, Observation, Row, Symbol};
+
+const MAX_REBALANCES: usize = 1 << 16;
+
+#[derive(Debug, Default)]
+pub(super) struct Generations {
+    state: State,
+    classic: Classic,
+    epochs: Epochs,
+}
+
+/// What the coordinator keeps in all protocols.
+#[derive(Debug, Default)]
+struct State {
+    /// The generation, or the highest epoch that a member has. It is 0 until one is captured.
+    current: i64,
+    /// The time of the first response with the current generation.
+    since: Time,
+    roster: Roster,
+    triggers: Triggers,
+    /// Number of rebalances that members were captured in.
+    count: u64,
+    /// How many of them are known to have had no other members.
+    with_all_members: u64,
+    /// The position of the last one in the list of all rebalances.
+    last: Option<usize>,
+    /// Members may have got a generation that `count` lacks.
+    may_have_missed: bool,
+    /// The current generation was only captured for static members, which may just have restarted.
+    is_in_doubt: bool,
+    /// The last response has sent a member to another coordinator.
+    is_redirected: bool,
+}
+
+/// A request of a member and the coordinator's response, with what is known beyond their group.
+pub(super) struct Answer<'a, 'p> {
+    pub group: Symbol,
+    pub protocol: GroupProtocol,
+    pub request: &'a Observation<'p>,
+    pub response: &'a Observation<'p>,
+    pub rebalances: &'a mut Vec<Rebalance>,
+    pub topic_sizes: &'a TopicSizes,
+}
+
+impl Answer<'_, '_> {
+    /// The generation in the request. JoinGroup has none.
+    fn requested(&self) -> i64 {
+        self.request.top().int(Field::Generation).unwrap_or(JOIN_EPOCH)
+    }
+
+    fn granted(&self) -> i64 {
+        self.response.top().int(Field::Generation).unwrap_or(self.requested())
+    }
+
+    fn member_id(&self) -> Option<Symbol> {
+        self.response.top().name(Field::Member).or_else(|| self.request.top().name(Field::Member))
+    }
+
+    fn static_id(&self) -> Option<Symbol> {
+        self.request.top().name(Field::Instance)
+    }
+
+    fn rebalance(&mut self, position: Option<usize>) -> Option<&mut Rebalance> {
+        self.rebalances.get_mut(position?)
+    }
+
+    /// Makes a rebalance last at least until this response.
+    fn extend(&mut self, position: Option<usize>) {
+        let (time, is_match) = (self.response.time, self.request.is_match || self.response.is_match);
+        if let Some(rebalance) = self.rebalance(position) {
+            rebalance.end = rebalance.end.max(time);
+            rebalance.is_selected |= is_match;
+        }
+    }
+}
+
+/// Queries.
+impl Generations {
+    pub(super) fn current(&self) -> i64 {
+        self.state.current
+    }
+
+    /// The time of the first response with the current generation.
+    pub(super) fn since(&self) -> Time {
+        self.state.since
+    }
+
+    /// The number of rebalances. It is a lower bound unless the capture would have shown each one.
+    pub(super) fn rebalances(&self) -> Measured<u64> {
+        let state = &self.state;
+        let is_under_way = !state.triggers.is_empty() && !state.roster.is_empty();
+        let may_have_more = state.may_have_missed || state.is_in_doubt || state.is_redirected || is_under_way;
+        if may_have_more || state.with_all_members < state.count {
+            return Measured::at_least(state.count);
+        }
+        Measured::exact(state.count)
+    }
+
+    pub(super) fn last_rebalance(&self) -> Option<usize> {
+        self.state.last
+    }
+
+    /// The number of members, partitions and triggers that are kept.
+    pub(super) fn size(&self) -> usize {
+        self.state.roster.len() + self.state.triggers.len() + self.epochs.size()
+    }
+}
+
+/// Updates.
+impl Generations {
+    /// Applies a request to join or to stay.
+    pub(super) fn request(&mut self, protocol: GroupProtocol, request: &Observation<'_>) {
+        let trigger = if is_heartbeat(request.key) {
+            epochs::trigger(&self.state, request)
+        } else if request.key == Some(ApiKey::JOIN_GROUP) {
+            // In a consumer group, classic members only rejoin to fetch their assignment.
+            classic::trigger(&self.state, request)
+                .filter(|trigger| protocol == GroupProtocol::Classic || trigger.cause() == Some(Cause::Joined))
+        } else {
+            None
+        };
+        if let Some(trigger) = trigger {
+            self.state.triggers.add(trigger);
+        }
+    }
+
+    /// Removes the member that `row` names. It has left as soon as it says so, because it may not wait for the response.
+    pub(super) fn leave(&mut self, protocol: GroupProtocol, request: &Observation<'_>, row: Row<'_, '_>) {
+        let id = row.name(Field::Member);
+        let known = self.state.roster.take(id, row.name(Field::Instance));
+        let client = match &known {
+            Some(member) => member.client,
+            // A tool that removes a static member names only its `group.instance.id`.
+            None => id.map(|_| request.sender()),
+        };
+        self.state.triggers.add(Trigger::by_request(Cause::Left, client, row.name(Field::Reason), request));
+        if protocol != GroupProtocol::Classic {
+            self.epochs.remove(&mut self.state, known.map(|member| member.id));
+        }
+    }
+
+    /// Applies a response without an error.
+    pub(super) fn success(&mut self, answer: &mut Answer<'_, '_>) {
+        self.state.is_redirected = false;
+        let requested = answer.requested();
+        if requested > self.state.current {
+            // The rebalance that led to this generation wasn't captured.
+            self.state.may_have_missed |= self.state.current > 0;
+            self.state.triggers.drop_before(answer.request.index);
+            self.state.enter(requested, answer.response.time);
+            self.classic = Classic::default();
+            self.epochs.lose_track();
+        }
+        if answer.protocol == GroupProtocol::Classic {
+            self.classic.success(&mut self.state, answer);
+        } else {
+            self.epochs.success(&mut self.state, answer);
+        }
+    }
+
+    /// A request that is refused begins no rebalance.
+    pub(super) fn refuse(&mut self, request: &Observation<'_>) {
+        self.state.triggers.withdraw(request.index);
+    }
+
+    /// Applies a response with an error.
+    pub(super) fn failure(&mut self, answer: &Answer<'_, '_>, error: i64) {
+        self.refuse(answer.request);
+        match error {
+            NOT_COORDINATOR => self.state.is_redirected = true,
+            MEMBER_ID_REQUIRED => self.state.roster.expect(answer),
+            _ if answer.protocol == GroupProtocol::Classic => classic::failure(&mut self.state, answer, error),
+            _ => self.epochs.failure(&mut self.state, answer, error),
+        }
+    }
+
+    /// Starts over, because the group was deleted and a member has created it again.
+    pub(super) fn restart(&mut self) {
+        let mut triggers = std::mem::take(&mut self.state.triggers);
+        triggers.keep_joins();
+        let roster = self.state.roster.only_pending();
+        self.forget_members();
+        self.state = State { current: 0, roster, triggers, ..std::mem::take(&mut self.state) };
+    }
+
+    /// Goes on as if the capture began here.
+    pub(super) fn forget_members(&mut self) {
+        self.state.roster = Roster::default();
+        self.state.triggers = Triggers::default();
+        self.classic = Classic::default();
+        self.epochs = Epochs::default();
+    }
+}
+
+impl State {
+    fn enter(&mut self, generation: i64, time: Time) {
+        self.current = generation;
+        self.since = time;
+    }
+
+    /// Counts the rebalance that has led to the current generation. Returns its position, if the list has room.
+    fn add_rebalance(&mut self, answer: &mut Answer<'_, '_>) -> Option<usize> {
+        self.count += 1;
+        let position = answer.rebalances.len();
+        if position >= MAX_REBALANCES {
+            self.last = None;
+            return None;
+        }
+        answer.rebalances.push(Rebalance {
+            group: answer.group,
+            protocol: answer.protocol,
+            generation: self.current,
+            origin: None,
+            request: None,
+            first_sign: answer.response.time,
+            end: answer.response.time,
+            is_complete: false,
+            message: answer.response.index,
+            joined: 0,
+            size: None,
+            is_selected: answer.response.is_match,
+        });
+        self.last = Some(position);
+        self.last
+    }
+}

@@ -1,0 +1,435 @@
+//! Rebalances of the protocols in which the coordinator assigns the partitions: consumer (KIP-848), share and streams.
+//!
+//! Each trigger raises the epoch of the group by one, so the numbers show whether the capture has all triggers. One
+//! assignment can follow several of them, and members then skip epochs. A member gets the new epoch with a heartbeat, but
+//! only when it has given up the partitions that it loses. It gets each new partition when the former owner has done so.
+//!
+//! No message lists the members. The captured ones are all if they hold all partitions of their topics.
+
+use std::hash::BuildHasher;
+use std::net::IpAddr;
+
+use foldhash::quality::FixedState;
+use kafkascope_base::duration::Duration;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::codes::UNKNOWN_MEMBER_ID;
+
+use super::holdings::{Holdings, Share};
+use super::roster::Enrolled;
+use super::triggers::Trigger;
+use super::{Answer, State};
+use crate::model::groups::protocol::{JOIN_EPOCH, assigned_topics, is_heartbeat};
+use crate::model::groups::rebalance::{Cause, Origin, Start};
+use crate::observation::{Field, Observation, Place, Symbol};
+
+/// The epoch that the first member of a group gets. It is 1 in the first releases with these protocols.
+const FIRST_EPOCH: i64 = 2;
+/// The coordinator puts off an assignment for a second after the last one (KIP-1263). This is a margin over that.
+const MAX_DEFERRAL: Duration = Duration::from_seconds(2);
+/// A member that has missed so many heartbeats may have timed out. The session timeout isn't on the wire.
+const MISSED_HEARTBEATS: i64 = 2;
+/// Older rebalances stay incomplete.
+const MAX_OPEN_ROUNDS: usize = 16;
+
+#[derive(Debug, Default)]
+pub(super) struct Epochs {
+    /// The rebalances that aren't complete, and the last one.
+    rounds: Vec<Round>,
+    holdings: Holdings,
+    /// The number of partitions that the members held when the current epoch was complete.
+    settled_partitions: Option<usize>,
+    /// Epochs that no captured member can get, because the last one has gone.
+    empty_epochs: usize,
+    /// The first response since the current epoch that took partitions from a member.
+    first_revocation: Option<Time>,
+    /// When the last member got the current epoch.
+    all_moved: Option<Time>,
+    heartbeat_interval: Duration,
+    first_host: Option<IpAddr>,
+    has_several_hosts: bool,
+    has_several_members: bool,
+    /// The capture has the group's first member, and the trigger of each epoch since.
+    has_all_triggers: bool,
+}
+
+#[derive(Debug)]
+struct Round {
+    epoch: i64,
+    position: Option<usize>,
+    is_complete: bool,
+    /// What began it, if the capture turns out to have all members.
+    guess: Guess,
+    /// When a member that was new in this epoch last got partitions in a later one.
+    late_end: Option<Time>,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Guess {
+    /// The origin is known anyway, or can't be known.
+    None,
+    /// The epoch before is unknown. The request of a new member began this one if that member gets partitions in it.
+    FirstJoin(Option<Trigger>),
+    /// No captured request began it, and this member had fallen silent.
+    Timeout(Enrolled),
+    /// No captured request began it. The members held so many partitions before.
+    TopicChange(usize),
+}
+
+/// How a response changes the partitions of a member.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Difference {
+    None,
+    Gain,
+    Loss,
+    /// Its partitions before or after aren't known.
+    Unknown,
+}
+
+/// The trigger in a heartbeat, unless that leaves the group.
+pub(super) fn trigger(state: &State, request: &Observation<'_>) -> Option<Trigger> {
+    let fields = request.top();
+    let is_joining = fields.int(Field::Generation) == Some(JOIN_EPOCH);
+    // A member that returns takes its place again.
+    let cause = match state.roster.get(fields.name(Field::Member), fields.name(Field::Instance)) {
+        None if is_joining => Cause::Joined,
+        Some(member) if member.subscription? != subscription(request)? => Cause::Rejoined,
+        _ => return None,
+    };
+    Some(Trigger::by_request(cause, Some(request.sender()), None, request))
+}
+
+/// A hash of the topics that a heartbeat subscribes to, in any order. It only has them if they may have changed.
+fn subscription(request: &Observation<'_>) -> Option<u64> {
+    let topics = request.rows_with(Field::Subscribed).filter_map(|(_, topic)| topic.name());
+    topics.map(|topic| FixedState::default().hash_one(topic)).reduce(u64::wrapping_add)
+}
+
+/// Members that go.
+impl Epochs {
+    pub(super) fn size(&self) -> usize {
+        self.holdings.size()
+    }
+
+    /// Notes that a member is no longer in the roster, and that the last trigger says so.
+    pub(super) fn remove(&mut self, state: &mut State, member: Option<Symbol>) {
+        if let Some(id) = member {
+            self.holdings.remove(id);
+        }
+        if state.roster.is_empty() && !state.triggers.has_joins() {
+            // An empty group doesn't rebalance until somebody joins.
+            self.empty_epochs += state.triggers.take(usize::MAX).len();
+        }
+    }
+
+    pub(super) fn failure(&mut self, state: &mut State, answer: &Answer<'_, '_>, error: i64) {
+        if error != UNKNOWN_MEMBER_ID {
+            return;
+        }
+        let Some(member) = state.roster.take(answer.member_id(), None) else { return };
+        // Otherwise, the epoch that removed it may have been captured already.
+        if member.generation == state.current {
+            let origin = Origin::unseen(Cause::TimedOut, member.client);
+            state.triggers.add(Trigger::effect_of(origin, answer.response));
+        }
+        self.remove(state, Some(member.id));
+    }
+
+    /// Notes that the capture lacks a rebalance.
+    pub(super) fn lose_track(&mut self) {
+        self.rounds.clear();
+        self.settled_partitions = None;
+        self.empty_epochs = 0;
+        self.first_revocation = None;
+        self.has_all_triggers = false;
+    }
+
+    /// Removes up to `count` members that have missed their heartbeats, and returns the one that fell silent first.
+    fn expire(&mut self, state: &mut State, count: usize, now: Time) -> Option<Enrolled> {
+        let mut first = None;
+        for _ in 0..count {
+            let Some(member) = state.roster.quietest().copied() else { break };
+            let silence = now - member.last_contact;
+            if !self.heartbeat_interval.is_positive() || silence <= self.heartbeat_interval * MISSED_HEARTBEATS {
+                break;
+            }
+            state.roster.take(Some(member.id), None);
+            self.holdings.remove(member.id);
+            first = first.or(Some(member));
+        }
+        first
+    }
+}
+
+/// Responses without an error.
+impl Epochs {
+    pub(super) fn success(&mut self, state: &mut State, answer: &mut Answer<'_, '_>) {
+        if answer.request.key == Some(ApiKey::OFFSET_COMMIT) {
+            return;
+        }
+        let Some(id) = answer.member_id() else { return };
+        let known = state.roster.take(Some(id), answer.static_id());
+        let mut member = self.hear_from(id, known, answer);
+        let is_new = answer.requested() == JOIN_EPOCH && member.generation == 0;
+        if is_new {
+            state.triggers.identify(answer.request.index, id);
+            self.holdings.remove(id);
+            self.holdings.insert(id, Vec::new());
+        }
+        let was_put_off = state.triggers.has_join_of(id);
+        let difference = self.assign(id, answer);
+
+        let granted = answer.granted();
+        if granted > state.current {
+            self.begin(state, answer, is_new && difference == Difference::Gain);
+        }
+        if difference == Difference::Gain {
+            self.gain(state, answer, &mut member);
+        }
+        if member.entered.is_none() && (is_new || was_put_off) && !state.triggers.has_join_of(id) {
+            member.entered = Some(granted);
+        }
+        let previous = if is_new { granted - 1 } else { member.generation.max(answer.requested()) };
+        // A member whose join was put off gets the epoch of the others, but has no part in it.
+        if granted > previous && !state.triggers.has_join_of(id) {
+            self.advance(answer, previous);
+            member.is_revoking = false;
+        } else if !is_new {
+            self.stay(state, answer, &mut member, difference);
+        }
+        member.generation = granted;
+        state.roster.insert(member);
+        self.has_several_members |= state.roster.len() > 1;
+        self.complete(state, answer, granted > previous || difference != Difference::None);
+    }
+
+    /// Updates what is known about the sender of a request.
+    fn hear_from(&mut self, id: Symbol, known: Option<Enrolled>, answer: &Answer<'_, '_>) -> Enrolled {
+        if let Some(predecessor) = known.filter(|known| known.id != id)
+            && let Some(partitions) = self.holdings.remove(predecessor.id)
+        {
+            self.holdings.remove(id);
+            self.holdings.insert(id, partitions);
+        }
+        if let Some(milliseconds) = answer.response.top().int(Field::HeartbeatInterval) {
+            self.heartbeat_interval = Duration::from_milliseconds(milliseconds);
+        }
+        let host = answer.request.client.ip();
+        self.has_several_hosts |= *self.first_host.get_or_insert(host) != host;
+        for round in &mut self.rounds {
+            if matches!(round.guess, Guess::Timeout(silent) if silent.id == id) {
+                round.guess = Guess::None;
+            }
+        }
+
+        let mut member = Enrolled { id, is_pending: false, ..known.unwrap_or(Enrolled::new(id, None)) };
+        member.renew_session(answer);
+        member.subscription = subscription(answer.request).or(member.subscription);
+        member
+    }
+
+    /// Applies the assignment in a response.
+    fn assign(&mut self, id: Symbol, answer: &Answer<'_, '_>) -> Difference {
+        let Some(topics) = assigned_topics(answer.response) else { return Difference::None };
+        let before = self.holdings.remove(id);
+        // Streams groups assign tasks, and the assignments of classic members aren't always read.
+        let lists_partitions = is_heartbeat(answer.request.key) && answer.response.has(Field::AssignedPartition);
+        if topics > 0 && !lists_partitions {
+            return if before.is_some_and(|before| before.is_empty()) { Difference::Gain } else { Difference::Unknown };
+        }
+
+        let mut after: Vec<Place> = answer.response.places(Field::AssignedTopic, Field::AssignedPartition).collect();
+        after.sort_unstable();
+        after.dedup();
+        let difference = match before {
+            None => Difference::Unknown,
+            Some(before) if before.iter().any(|place| after.binary_search(place).is_err()) => Difference::Loss,
+            Some(before) if before.len() < after.len() => Difference::Gain,
+            Some(_) => Difference::None,
+        };
+        self.holdings.insert(id, after);
+        difference
+    }
+
+    /// Moves on to the epoch in a response. `has_partitions` is set if a new member gets some with it.
+    fn begin(&mut self, state: &mut State, answer: &mut Answer<'_, '_>, has_partitions: bool) {
+        let (previous, epoch) = (state.current, answer.granted());
+        state.enter(epoch, answer.response.time);
+        self.all_moved = None;
+        if previous > 0 {
+            return self.follow(state, answer, usize::try_from(epoch - previous).unwrap_or(usize::MAX));
+        }
+
+        self.lose_track();
+        self.has_all_triggers = epoch <= FIRST_EPOCH && answer.requested() == JOIN_EPOCH;
+        let may_be_restart = answer.static_id().is_some() && has_partitions && epoch > FIRST_EPOCH;
+        if may_be_restart {
+            state.may_have_missed = true;
+            return;
+        }
+        let position = state.add_rebalance(answer);
+        self.rounds.push(Round { epoch, position, is_complete: false, guess: Guess::FirstJoin(None), late_end: None });
+    }
+
+    /// Adds the rebalance that has raised a known epoch by `steps`, and finds its origin.
+    fn follow(&mut self, state: &mut State, answer: &mut Answer<'_, '_>, steps: usize) {
+        if matches!(self.rounds.last(), Some(Round { guess: Guess::FirstJoin(None), .. })) {
+            // It is unknown whether the members that have joined were put off, or began the previous epoch.
+            state.triggers.drop_answered();
+        }
+        let expected = steps.saturating_sub(std::mem::take(&mut self.empty_epochs)).max(1);
+        let triggers = state.triggers.take(expected);
+        let unexplained = expected - triggers.len();
+        let silent = self.expire(state, unexplained, answer.response.time);
+        // The group was empty when the member joined.
+        let replaces_silent = silent.is_some() && state.roster.is_empty() && answer.requested() == JOIN_EPOCH;
+
+        let guess = match (triggers.first(), silent, self.settled_partitions.take()) {
+            (Some(first), _, _) if replaces_silent => Guess::FirstJoin(Some(*first)),
+            (None, Some(silent), _) => Guess::Timeout(silent),
+            (None, None, Some(partitions)) => Guess::TopicChange(partitions),
+            _ => Guess::None,
+        };
+        let revocation = self.first_revocation.take();
+        if unexplained > 0 && silent.is_none() {
+            self.lose_track();
+        }
+        let position = state.add_rebalance(answer);
+        if let Some(rebalance) = answer.rebalance(position) {
+            // With several steps, the revocation may have been for an epoch in between.
+            if steps == 1
+                && let Some(time) = revocation
+            {
+                rebalance.first_sign = time;
+            }
+            if unexplained == 0
+                && let Some(first) = triggers.first()
+            {
+                first.add_to(rebalance);
+                rebalance.origin = first.origin;
+            }
+        }
+        for trigger in &triggers {
+            state.roster.note_entry(trigger.member, state.current);
+        }
+
+        self.rounds.retain(|round| !round.is_complete);
+        if self.rounds.len() >= MAX_OPEN_ROUNDS {
+            self.rounds.remove(0);
+        }
+        self.rounds.push(Round { epoch: state.current, position, is_complete: false, guess, late_end: None });
+    }
+
+    /// Notes that a member gets further partitions.
+    fn gain(&mut self, state: &mut State, answer: &mut Answer<'_, '_>, member: &mut Enrolled) {
+        let epoch = answer.granted();
+        // The assignment of this epoch has the member, so its join waits for no other.
+        let join = state.triggers.take_join_of(member.id);
+        if join.is_some() {
+            member.entered = Some(epoch);
+        }
+        for round in &mut self.rounds {
+            if round.epoch == epoch {
+                answer.extend(round.position);
+                if let (Guess::FirstJoin(None), Some(join)) = (round.guess, join) {
+                    round.guess = Guess::FirstJoin(Some(join));
+                }
+            } else if member.entered == Some(round.epoch) {
+                round.late_end = Some(answer.response.time);
+            }
+        }
+    }
+
+    /// Notes that a member gets a later epoch than `previous`. That also ends its part in the epochs that it skips.
+    fn advance(&mut self, answer: &mut Answer<'_, '_>, previous: i64) {
+        let granted = answer.granted();
+        for round in self.rounds.iter().filter(|round| previous < round.epoch && round.epoch <= granted) {
+            answer.extend(round.position);
+            if let Some(rebalance) = answer.rebalance(round.position) {
+                rebalance.joined += 1;
+            }
+        }
+    }
+
+    /// Notes that a member keeps its epoch.
+    fn stay(&mut self, state: &mut State, answer: &mut Answer<'_, '_>, member: &mut Enrolled, difference: Difference) {
+        if answer.granted() < state.current {
+            return;
+        }
+        // On a new connection or after an error, a member sends all its fields and gets its assignment again.
+        let is_repeated = answer.requested() == JOIN_EPOCH || answer.request.has(Field::Subscribed);
+        match difference {
+            _ if answer.request.key == Some(ApiKey::SYNC_GROUP) => {
+                answer.extend(self.rounds.last().and_then(|round| round.position));
+            }
+            Difference::Loss => {
+                member.is_revoking = true;
+                self.first_revocation.get_or_insert(answer.response.time);
+            }
+            Difference::Unknown if !is_repeated => {
+                // It may end this rebalance as well as begin the next.
+                member.is_revoking = true;
+                self.rounds.retain(|round| round.is_complete);
+            }
+            Difference::None if !member.is_revoking && is_heartbeat(answer.request.key) => {
+                state.triggers.drop_requests_until(answer.request.time - MAX_DEFERRAL);
+            }
+            _ => {}
+        }
+    }
+
+    /// Ends the open rebalances if all members have their assignments. `has_changed` is set if the sender's is new.
+    fn complete(&mut self, state: &mut State, answer: &mut Answer<'_, '_>, has_changed: bool) {
+        let is_open = self.rounds.last().is_some_and(|round| !round.is_complete);
+        if !is_open || !state.roster.have_reached(state.current) {
+            return;
+        }
+        if has_changed || self.all_moved.is_none() {
+            self.all_moved = Some(answer.response.time);
+        }
+        if !self.has_all_members(state, answer, has_changed) {
+            return;
+        }
+
+        let partitions = self.holdings.partitions();
+        let knows_partitions = self.holdings.members() == state.roster.len();
+        self.settled_partitions = knows_partitions.then_some(partitions);
+        for round in self.rounds.iter_mut().filter(|round| !round.is_complete) {
+            round.is_complete = true;
+            state.with_all_members += 1;
+            let Some(rebalance) = answer.rebalance(round.position) else { continue };
+            rebalance.is_complete = true;
+            rebalance.end = rebalance.end.max(round.late_end.unwrap_or(rebalance.end));
+            match round.guess {
+                Guess::FirstJoin(Some(join)) => {
+                    join.add_to(rebalance);
+                    rebalance.origin = join.origin;
+                }
+                Guess::Timeout(silent) => rebalance.origin = Some(Origin::unseen(Cause::TimedOut, silent.client)),
+                Guess::TopicChange(before) if knows_partitions && before != partitions => {
+                    // The coordinator notices the change when it handles the next heartbeat of any member.
+                    let start = Start::At(rebalance.first_sign);
+                    rebalance.origin = Some(Origin { start, ..Origin::unseen(Cause::TopicChanged, None) });
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Whether the captured members are all that the group has, and get no further partitions in this epoch.
+    fn has_all_members(&self, state: &State, answer: &Answer<'_, '_>, has_changed: bool) -> bool {
+        if self.holdings.members() == state.roster.len() && self.holdings.size() > 0 {
+            // Only a change can complete the partitions, and this looks at all topics.
+            return has_changed
+                && match self.holdings.share(answer.topic_sizes) {
+                    Share::All => true,
+                    Share::WithoutGaps => self.has_several_members,
+                    Share::Part => false,
+                };
+        }
+        // A capture with the members of several hosts was made at the coordinator.
+        let sees_coordinator = self.has_several_hosts || self.has_all_triggers;
+        let were_all_heard = state.roster.quietest().is_some_and(|member| Some(member.last_contact) > self.all_moved);
+        sees_coordinator && were_all_heard
+    }
+}

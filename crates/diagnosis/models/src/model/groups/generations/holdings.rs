@@ -1,0 +1,111 @@
+//! Which partitions the captured members of a group hold. If those are all, the group has no other members that work.
+
+use std::collections::BTreeMap;
+
+use foldhash::HashMap;
+use kafkascope_base::bounded::Table;
+use kafkascope_protocol::protocol::ApiKey;
+
+use crate::observation::{Observation, Place, Symbol, Symbols};
+
+/// The number of partitions of each topic, as Metadata has last listed them.
+#[derive(Debug, Default)]
+pub(in crate::model::groups) struct TopicSizes {
+    by_topic: Table<Symbol, usize>,
+    /// Most lists repeat the one before.
+    last_digest: Option<u64>,
+}
+
+impl TopicSizes {
+    pub(in crate::model::groups) fn learn(&mut self, response: &Observation<'_>, names: &mut Symbols) {
+        let Some(list) = &response.leaders else { return };
+        let is_repeated = list.digest.is_some() && list.digest == self.last_digest;
+        if response.key != Some(ApiKey::METADATA) || is_repeated {
+            return;
+        }
+        self.last_digest = list.digest;
+        for (topic, partitions) in &list.topics {
+            if let Some(size) = self.by_topic.entry(names.add_topic(topic)) {
+                // A broker with older metadata lists fewer.
+                *size = partitions.len().max(*size);
+            }
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Holdings {
+    /// The sorted partitions of each member whose assignment was captured.
+    by_member: HashMap<Symbol, Vec<Place>>,
+    /// For each topic and partition, the number of members that hold it. Share consumers have them in common.
+    holders: HashMap<Symbol, BTreeMap<i64, u32>>,
+    size: usize,
+}
+
+/// How much of their topics the members hold.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Share {
+    /// All partitions that Metadata has listed.
+    All,
+    /// All partitions up to the highest one, but no Metadata says that it is the last.
+    WithoutGaps,
+    Part,
+}
+
+impl Holdings {
+    /// The number of members whose partitions are known.
+    pub(super) fn members(&self) -> usize {
+        self.by_member.len()
+    }
+
+    /// The number of different partitions.
+    pub(super) fn partitions(&self) -> usize {
+        self.holders.values().map(BTreeMap::len).sum()
+    }
+
+    /// The sum of the partitions of all members.
+    pub(super) fn size(&self) -> usize {
+        self.size
+    }
+
+    pub(super) fn share(&self, sizes: &TopicSizes) -> Share {
+        let mut share = Share::All;
+        for (topic, partitions) in &self.holders {
+            let highest = partitions.keys().next_back().and_then(|highest| usize::try_from(*highest).ok());
+            if highest != partitions.len().checked_sub(1) {
+                return Share::Part;
+            }
+            match sizes.by_topic.get(topic) {
+                Some(size) if *size > partitions.len() => return Share::Part,
+                Some(1..) => {}
+                _ => share = Share::WithoutGaps,
+            }
+        }
+        share
+    }
+
+    /// Gives sorted partitions to a member that has none.
+    pub(super) fn insert(&mut self, member: Symbol, partitions: Vec<Place>) {
+        for (topic, partition) in &partitions {
+            *self.holders.entry(*topic).or_default().entry(*partition).or_default() += 1;
+        }
+        self.size += partitions.len();
+        self.by_member.insert(member, partitions);
+    }
+
+    pub(super) fn remove(&mut self, member: Symbol) -> Option<Vec<Place>> {
+        let partitions = self.by_member.remove(&member)?;
+        self.size -= partitions.len();
+        for (topic, partition) in &partitions {
+            let Some(holders) = self.holders.get_mut(topic) else { continue };
+            match holders.get_mut(partition) {
+                Some(count @ 2..) => *count -= 1,
+                _ => drop(holders.remove(partition)),
+            }
+            if holders.is_empty() {
+                self.holders.remove(topic);
+            }
+        }
+        Some(partitions)
+    }
+}
