@@ -501,7 +501,7 @@ impl Needs {
     pub fn concerns(self, message: &Observation<'_>) -> bool {
         match message.key {
             _ if self.connections => true,
-            Some(ApiKey::METADATA) => self.leaders,
+            Some(ApiKey::METADATA) => self.leaders || self.groups,
             Some(ApiKey::API_VERSIONS) | None => false,
             Some(_) => true,
         }

@@ -72,7 +72,9 @@ impl Membership {
             }
         }
         let models = &follower.models;
-        this.generations = (models.groups.rebalances().iter())
+        this.generations = models
+            .groups
+            .rebalances()
             .filter(|rebalance| this.groups.contains(&rebalance.group) && overlaps(rebalance))
             .map(|rebalance| (rebalance.message, generation(rebalance, models)))
             .collect();

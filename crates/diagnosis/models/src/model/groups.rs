@@ -67,6 +67,8 @@ pub struct Groups {
     counted_ids: Table<(Symbol, Symbol), (), MAX_MEMBER_IDS>,
     generation_entries: usize,
     topic_sizes: TopicSizes,
+    /// The time of the first request of any kind.
+    start: Option<Time>,
     /// A member or a rebalance didn't fit.
     has_overflowed: bool,
 }
@@ -83,7 +85,7 @@ pub struct GroupNews {
 #[derive(Debug, Clone, Copy)]
 pub struct NewRebalance {
     pub group: Symbol,
-    /// Its position in [`Groups::rebalances`], where later responses complete it.
+    /// For [`Groups::rebalance`]. Later responses complete it.
     pub position: usize,
 }
 
@@ -114,18 +116,23 @@ impl Groups {
     }
 
     /// The rebalances of all groups, in the order of their first responses.
-    pub fn rebalances(&self) -> &[Rebalance] {
-        &self.rebalances
+    pub fn rebalances(&self) -> impl Iterator<Item = &Rebalance> {
+        self.rebalances.iter().filter(|rebalance| !rebalance.is_doubtful)
+    }
+
+    /// The rebalance that a [`NewRebalance`] has announced, unless no captured member has taken part in it.
+    pub fn rebalance(&self, position: usize) -> Option<&Rebalance> {
+        self.rebalances.get(position).filter(|rebalance| !rebalance.is_doubtful)
     }
 
     pub fn last_rebalance(&self, group: Symbol) -> Option<&Rebalance> {
-        self.rebalances.get(self.get(group)?.generations.last_rebalance()?)
+        self.rebalance(self.get(group)?.generations.last_rebalance()?)
     }
 
     /// How long the rebalances of each group took.
     pub fn rebalance_durations(&self) -> HashMap<Symbol, Durations> {
         let mut by_group = HashMap::<Symbol, Durations>::default();
-        for rebalance in &self.rebalances {
+        for rebalance in self.rebalances() {
             by_group.entry(rebalance.group).or_default().add(rebalance);
         }
         for (name, durations) in &mut by_group {
@@ -232,6 +239,7 @@ impl Groups {
         coverage: &Coverage,
         last_fetch: LastFetch<'_>,
     ) {
+        self.start.get_or_insert(request.time);
         // Requests such as OffsetFetch can name several groups.
         for name in request.rows_with(Field::Group).filter_map(|(_, name)| name.name()) {
             let (_, group) = self.by_name.row(name);
@@ -318,6 +326,7 @@ impl Groups {
             history,
             rebalances: &mut self.rebalances,
             topic_sizes: &self.topic_sizes,
+            capture_start: self.start.unwrap_or(request.time),
         })
     }
 

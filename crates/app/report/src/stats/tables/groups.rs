@@ -45,7 +45,7 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
 }
 
 pub(in crate::stats) fn rebalances(source: &Source<'_, '_>) -> Table {
-    let mut rows: Vec<_> = source.models.groups.rebalances().iter().filter(|rebalance| rebalance.is_selected).collect();
+    let mut rows: Vec<_> = source.models.groups.rebalances().filter(|rebalance| rebalance.is_selected).collect();
     rows.small_code_sort_by_key(|rebalance| rebalance.start());
     let client_id = |client| if let Client::Id(id) = client { Some(source.name(id)) } else { None };
 

@@ -34,6 +34,7 @@ pub(super) struct Step<'s, 'p> {
     pub history: Option<&'s mut History>,
     pub rebalances: &'s mut Vec<Rebalance>,
     pub topic_sizes: &'s TopicSizes,
+    pub capture_start: Time,
 }
 
 /// What a response has brought.
@@ -79,7 +80,9 @@ impl<'p> Step<'_, 'p> {
     /// `row` is the part of the request that names the member.
     pub(super) fn leave(&mut self, row: Row<'_, 'p>, id: &Fact<'p>, last_fetch: LastFetch<'_>) {
         self.group.last_caller = Some(Caller { client: self.member.client, time: self.request.time, was_member: true });
-        if self.request.top().int(Field::Generation) != Some(STATIC_LEAVE_EPOCH) {
+        if self.request.top().int(Field::Generation) == Some(STATIC_LEAVE_EPOCH) {
+            self.group.generations.pause(row);
+        } else {
             self.group.generations.leave(self.group.protocol, self.request, row);
         }
         self.set_presence(Presence::Away);
@@ -112,8 +115,8 @@ impl Step<'_, '_> {
             self.member.last_contact = Some(Moment::of(response));
         }
         if let Some(error) = response.error() {
-            let (generations, answer) = self.answer();
-            generations.failure(&answer, error);
+            let (generations, mut answer) = self.answer();
+            generations.failure(&mut answer, error);
         }
         match response.error() {
             None if response.is_decoded && requested >= 0 => return self.apply_success(requested),
@@ -142,10 +145,10 @@ impl Step<'_, '_> {
         }
         self.learn_settings();
 
-        let rebalances_before = self.group.captured_rebalances();
+        let rebalances_before = self.group.generations.begun();
         let (generations, mut answer) = self.answer();
         generations.success(&mut answer);
-        let has_rebalance = self.group.captured_rebalances() > rebalances_before;
+        let has_rebalance = self.group.generations.begun() > rebalances_before;
         if has_rebalance {
             self.record(Change::RebalanceBegan);
         }
@@ -154,7 +157,7 @@ impl Step<'_, '_> {
         let has_advanced = granted != previous && granted > requested;
         let assigned_topics = assigned_topics(response);
         let has_news = self.is_join_group() || has_advanced || assigned_topics.is_some();
-        if has_news && granted == self.group.generation() && self.group.captured_rebalances() > 0 {
+        if has_news && granted == self.group.generation() && self.group.generations.begun() > 0 {
             self.record(Change::RebalanceContinued);
         }
         if is_joining {
@@ -266,6 +269,7 @@ impl<'p> Step<'_, 'p> {
             response: self.message,
             rebalances: self.rebalances,
             topic_sizes: self.topic_sizes,
+            capture_start: self.capture_start,
         };
         (&mut self.group.generations, answer)
     }

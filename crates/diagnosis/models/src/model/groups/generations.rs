@@ -13,6 +13,7 @@ mod holdings;
 mod roster;
 mod triggers;
 
+use kafkascope_base::duration::Duration;
 use kafkascope_base::measured::Measured;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
@@ -21,13 +22,15 @@ use kafkascope_query::codes::{MEMBER_ID_REQUIRED, NOT_COORDINATOR};
 use self::classic::Classic;
 use self::epochs::Epochs;
 pub(super) use self::holdings::TopicSizes;
-use self::roster::Roster;
+use self::roster::{Enrolled, Roster};
 use self::triggers::{Trigger, Triggers};
 use super::protocol::{GroupProtocol, JOIN_EPOCH, is_heartbeat};
 use super::rebalance::{Cause, Rebalance};
 use crate::observation::{Field, Observation, Row, Symbol};
 
 const MAX_REBALANCES: usize = 1 << 16;
+/// Twice the longest default. A group that isn't heard for longer was with a coordinator outside the capture.
+const MAX_HEARTBEAT_INTERVAL: Duration = Duration::from_seconds(10);
 
 #[derive(Debug, Default)]
 pub(super) struct Generations {
@@ -47,6 +50,8 @@ struct State {
     triggers: Triggers,
     /// Number of rebalances that members were captured in.
     count: u64,
+    /// How many of them were only captured in the response to a new member, which may have had no part in them.
+    doubted: u64,
     /// How many of them are known to have had no other members.
     with_all_members: u64,
     /// The position of the last one in the list of all rebalances.
@@ -67,6 +72,7 @@ pub(super) struct Answer<'a, 'p> {
     pub response: &'a Observation<'p>,
     pub rebalances: &'a mut Vec<Rebalance>,
     pub topic_sizes: &'a TopicSizes,
+    pub capture_start: Time,
 }
 
 impl Answer<'_, '_> {
@@ -118,9 +124,14 @@ impl Generations {
         let is_under_way = !state.triggers.is_empty() && !state.roster.is_empty();
         let may_have_more = state.may_have_missed || state.is_in_doubt || state.is_redirected || is_under_way;
         if may_have_more || state.with_all_members < state.count {
-            return Measured::at_least(state.count);
+            return Measured::at_least(state.count - state.doubted);
         }
         Measured::exact(state.count)
+    }
+
+    /// The number of rebalances, with those that are still in doubt.
+    pub(super) fn begun(&self) -> u64 {
+        self.state.count
     }
 
     pub(super) fn last_rebalance(&self) -> Option<usize> {
@@ -141,8 +152,8 @@ impl Generations {
             epochs::trigger(&self.state, request)
         } else if request.key == Some(ApiKey::JOIN_GROUP) {
             // In a consumer group, classic members only rejoin to fetch their assignment.
-            classic::trigger(&self.state, request)
-                .filter(|trigger| protocol == GroupProtocol::Classic || trigger.cause() == Some(Cause::Joined))
+            let trigger = classic::trigger(&self.state, request);
+            (protocol == GroupProtocol::Classic || trigger.cause() == Some(Cause::Joined)).then_some(trigger)
         } else {
             None
         };
@@ -166,13 +177,22 @@ impl Generations {
         }
     }
 
+    /// Notes that a static member leaves for a restart. Some clients name their `group.instance.id` only then and when
+    /// they join.
+    pub(super) fn pause(&mut self, row: Row<'_, '_>) {
+        if let Some(member) = self.state.roster.take(row.name(Field::Member), None) {
+            self.state.roster.insert(Enrolled { static_id: row.name(Field::Instance), ..member });
+        }
+    }
+
     /// Applies a response without an error.
     pub(super) fn success(&mut self, answer: &mut Answer<'_, '_>) {
         self.state.is_redirected = false;
         let requested = answer.requested();
         if requested > self.state.current {
             // The rebalance that led to this generation wasn't captured.
-            self.state.may_have_missed |= self.state.current > 0;
+            let has_come_late = answer.request.time - answer.capture_start > MAX_HEARTBEAT_INTERVAL;
+            self.state.may_have_missed |= self.state.current > 0 || has_come_late;
             self.state.triggers.drop_before(answer.request.index);
             self.state.enter(requested, answer.response.time);
             self.classic = Classic::default();
@@ -191,12 +211,12 @@ impl Generations {
     }
 
     /// Applies a response with an error.
-    pub(super) fn failure(&mut self, answer: &Answer<'_, '_>, error: i64) {
+    pub(super) fn failure(&mut self, answer: &mut Answer<'_, '_>, error: i64) {
         self.refuse(answer.request);
         match error {
             NOT_COORDINATOR => self.state.is_redirected = true,
             MEMBER_ID_REQUIRED => self.state.roster.expect(answer),
-            _ if answer.protocol == GroupProtocol::Classic => classic::failure(&mut self.state, answer, error),
+            _ if answer.protocol == GroupProtocol::Classic => self.classic.failure(&mut self.state, answer, error),
             _ => self.epochs.failure(&mut self.state, answer, error),
         }
     }
@@ -225,6 +245,22 @@ impl State {
         self.since = time;
     }
 
+    /// Hides the last rebalance until a member turns out to take part in it.
+    fn doubt(&mut self, answer: &mut Answer<'_, '_>) {
+        if let Some(rebalance) = answer.rebalance(self.last) {
+            rebalance.is_doubtful = true;
+            self.doubted += 1;
+        }
+    }
+
+    fn confirm(&mut self, answer: &mut Answer<'_, '_>, position: Option<usize>) {
+        if let Some(rebalance) = answer.rebalance(position)
+            && std::mem::take(&mut rebalance.is_doubtful)
+        {
+            self.doubted -= 1;
+        }
+    }
+
     /// Counts the rebalance that has led to the current generation. Returns its position, if the list has room.
     fn add_rebalance(&mut self, answer: &mut Answer<'_, '_>) -> Option<usize> {
         self.count += 1;
@@ -242,6 +278,7 @@ impl State {
             first_sign: answer.response.time,
             end: answer.response.time,
             is_complete: false,
+            is_doubtful: false,
             message: answer.response.index,
             joined: 0,
             size: None,

@@ -23,6 +23,8 @@ pub struct Rebalance {
     pub end: Time,
     /// All members were captured getting their assignments, so that `end` is the true end.
     pub is_complete: bool,
+    /// It may have been over when the only member that was captured with its generation joined.
+    pub(super) is_doubtful: bool,
     /// Number of the first response with the generation.
     pub message: u64,
     /// Members that were captured joining it.

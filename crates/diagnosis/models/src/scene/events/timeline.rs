@@ -13,7 +13,7 @@ use crate::observation::EventType;
 
 pub(super) fn add_events(draft: &mut Draft<'_>, catalog: &Catalog, filter: Option<&Filter>) {
     let models = draft.models;
-    for recorded in models.timeline.events() {
+    for recorded in models.timeline.events().iter().filter(|event| event.is_certain(&models.groups)) {
         let TimelineEvent { subject, kind, message } = recorded;
         let event = draft.add(*message, kind.event_type(), *subject, recorded.text(models, catalog));
         event.cluster = Some(message.cluster);
@@ -38,9 +38,15 @@ impl TimelineEvent {
         }
     }
 
+    /// Whether later messages have confirmed it. Only a rebalance may need that.
+    fn is_certain(&self, groups: &Groups) -> bool {
+        !matches!(self.kind, EventKind::Rebalance(_)) || self.rebalance(groups).is_some()
+    }
+
     /// Whether a message that shows it matches the filter.
     pub fn is_selected(&self, groups: &Groups) -> bool {
-        self.rebalance(groups).map_or(self.message.is_match, |rebalance| rebalance.is_selected)
+        self.is_certain(groups)
+            && self.rebalance(groups).map_or(self.message.is_match, |rebalance| rebalance.is_selected)
     }
 
     /// What happened, escaped, and without its client and partition: `leader changed from broker 1 to broker 2`.
@@ -83,7 +89,7 @@ impl TimelineEvent {
 
     fn rebalance<'g>(&self, groups: &'g Groups) -> Option<&'g Rebalance> {
         let EventKind::Rebalance(position) = self.kind else { return None };
-        groups.rebalances().get(position)
+        groups.rebalance(position)
     }
 }
 

@@ -18,8 +18,6 @@ use super::{Answer, State};
 use crate::model::groups::rebalance::{Cause, Origin, Rebalance, Start};
 use crate::observation::{Client, Field, Observation};
 
-/// The first version of JoinGroup in which a new member has to ask for its id before it joins (KIP-394).
-const MEMBER_ID_REQUIRED_SINCE: i16 = 4;
 /// A heartbeat can overtake a request on another connection. This is a margin over the time that those wait in a broker.
 const MAX_OVERTAKING: Duration = Duration::SECOND;
 
@@ -47,6 +45,8 @@ struct Round {
     joined: u64,
     newcomers: u64,
     synced: u64,
+    /// Number of members whose SyncGroup came too late, because the next rebalance had begun.
+    overtaken: u64,
     change: Option<Change>,
 }
 
@@ -70,44 +70,32 @@ struct Missing {
     likely_expiry: Option<Time>,
 }
 
-/// The trigger in a JoinGroup request, if the coordinator could take it as one.
-pub(super) fn trigger(state: &State, request: &Observation<'_>) -> Option<Trigger> {
+/// The trigger in a JoinGroup request. If that only gets the member its id, the response withdraws it.
+pub(super) fn trigger(state: &State, request: &Observation<'_>) -> Trigger {
     let fields = request.top();
     let id = fields.name(Field::Member);
     let cause = match state.roster.get(id, None) {
         Some(member) if member.is_pending || member.generation == 0 => Cause::Joined,
         Some(_) => Cause::Rejoined,
-        None if id.is_none() => {
-            let only_asks_for_id = request.version >= MEMBER_ID_REQUIRED_SINCE && !request.has(Field::Instance);
-            if only_asks_for_id {
-                return None;
-            }
-            Cause::Joined
-        }
-        None if state.roster.listed_in == Some(state.current) => Cause::Joined,
+        None if id.is_none() || state.roster.listed_in == Some(state.current) => Cause::Joined,
         // The member may be from before the capture.
-        None => return Some(Trigger::sign(request)),
+        None => return Trigger::sign(request),
     };
-    Some(Trigger::by_request(cause, Some(request.sender()), fields.name(Field::Reason), request))
+    Trigger::by_request(cause, Some(request.sender()), fields.name(Field::Reason), request)
 }
 
-pub(super) fn failure(state: &mut State, answer: &Answer<'_, '_>, error: i64) {
-    if error != REBALANCE_IN_PROGRESS || answer.requested() < state.current {
-        return;
-    }
-    state.triggers.add(Trigger::sign(answer.response));
-    update_member(state, answer, |_| {});
-}
-
-/// Renews the session of the sender of a request that has a generation.
-fn update_member(state: &mut State, answer: &Answer<'_, '_>, change: impl FnOnce(&mut Enrolled)) {
-    let Some(id) = answer.member_id() else { return };
+/// Renews the session of the sender of a request that has a generation. Returns whether this is the SyncGroup that
+/// follows its JoinGroup.
+fn hear_from(state: &mut State, answer: &Answer<'_, '_>) -> bool {
+    let Some(id) = answer.member_id() else { return false };
     let known = state.roster.take(Some(id), answer.static_id());
     let mut member = Enrolled { id, ..known.unwrap_or(Enrolled::new(id, None)) };
     member.renew_session(answer);
     member.generation = member.generation.max(answer.requested());
-    change(&mut member);
+    let is_awaited = member.awaits_sync && answer.request.key == Some(ApiKey::SYNC_GROUP);
+    member.awaits_sync &= !is_awaited;
     state.roster.insert(member);
+    is_awaited
 }
 
 impl Classic {
@@ -116,8 +104,22 @@ impl Classic {
             Some(ApiKey::JOIN_GROUP) => self.join(state, answer),
             _ if answer.requested() < state.current => {}
             // Commits are accepted while a rebalance is prepared.
-            Some(ApiKey::OFFSET_COMMIT) => update_member(state, answer, |_| {}),
+            Some(ApiKey::OFFSET_COMMIT) => {
+                hear_from(state, answer);
+            }
             _ => self.confirm(state, answer),
+        }
+    }
+
+    pub(super) fn failure(&mut self, state: &mut State, answer: &mut Answer<'_, '_>, error: i64) {
+        if error != REBALANCE_IN_PROGRESS || answer.requested() < state.current {
+            return;
+        }
+        state.triggers.add(Trigger::sign(answer.response));
+        let is_sync = hear_from(state, answer);
+        if is_sync && let Some(round) = &mut self.round {
+            round.overtaken += 1;
+            round.conclude(answer);
         }
     }
 
@@ -127,14 +129,8 @@ impl Classic {
         state.triggers.drop_signs_before(answer.request.index);
         state.triggers.drop_requests_until(answer.request.time - MAX_OVERTAKING);
 
-        let is_sync = answer.request.key == Some(ApiKey::SYNC_GROUP);
-        let mut has_its_assignment = false;
-        update_member(state, answer, |member| {
-            if is_sync {
-                has_its_assignment = std::mem::take(&mut member.awaits_sync);
-            }
-        });
-        if has_its_assignment && let Some(round) = &mut self.round {
+        let is_sync = hear_from(state, answer);
+        if is_sync && let Some(round) = &mut self.round {
             round.synced += 1;
             answer.extend(round.position);
             round.conclude(answer);
@@ -143,7 +139,7 @@ impl Classic {
 
     fn join(&mut self, state: &mut State, answer: &mut Answer<'_, '_>) {
         let granted = answer.granted();
-        let trigger = trigger(state, answer.request).unwrap_or(Trigger::sign(answer.request));
+        let trigger = trigger(state, answer.request);
         if granted > state.current {
             self.begin(state, answer);
         }
@@ -206,6 +202,7 @@ impl Classic {
             joined: 0,
             newcomers: 0,
             synced: 0,
+            overtaken: 0,
             change: None,
         });
     }
@@ -302,7 +299,7 @@ impl Round {
         let Some(rebalance) = answer.rebalance(self.position) else { return };
         rebalance.joined = self.joined;
         rebalance.size = self.change.as_ref().map(|change| change.size);
-        rebalance.is_complete = rebalance.size == Some(self.synced);
+        rebalance.is_complete = self.synced > 0 && rebalance.size == Some(self.synced + self.overtaken);
         if self.follows_previous(rebalance) {
             if let Some(first) = &self.first {
                 first.add_to(rebalance);

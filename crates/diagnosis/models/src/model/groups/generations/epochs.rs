@@ -19,7 +19,7 @@ use super::holdings::{Holdings, Share};
 use super::roster::Enrolled;
 use super::triggers::Trigger;
 use super::{Answer, State};
-use crate::model::groups::protocol::{JOIN_EPOCH, assigned_topics, is_heartbeat};
+use crate::model::groups::protocol::{GroupProtocol, JOIN_EPOCH, assigned_topics, is_heartbeat};
 use crate::model::groups::rebalance::{Cause, Origin, Start};
 use crate::observation::{Field, Observation, Place, Symbol};
 
@@ -41,16 +41,35 @@ pub(super) struct Epochs {
     settled_partitions: Option<usize>,
     /// Epochs that no captured member can get, because the last one has gone.
     empty_epochs: usize,
-    /// The first response since the current epoch that took partitions from a member.
-    first_revocation: Option<Time>,
+    /// The first heartbeat since the current epoch that took partitions from a member.
+    first_revocation: Option<Heartbeat>,
+    /// A heartbeat has shown that no assignment was put off after that of the current epoch.
+    has_nothing_deferred: bool,
     /// When the last member got the current epoch.
     all_moved: Option<Time>,
     heartbeat_interval: Duration,
     first_host: Option<IpAddr>,
     has_several_hosts: bool,
     has_several_members: bool,
+    /// The partitions of each member were known before the last response.
+    knew_all_partitions: bool,
+    /// A member had partitions before the last response.
+    had_partitions: bool,
     /// The capture has the group's first member, and the trigger of each epoch since.
     has_all_triggers: bool,
+}
+
+/// The coordinator has handled a heartbeat between these times.
+#[derive(Debug, Clone, Copy)]
+struct Heartbeat {
+    request: Time,
+    response: Time,
+}
+
+impl Heartbeat {
+    fn of(answer: &Answer<'_, '_>) -> Self {
+        Self { request: answer.request.time, response: answer.response.time }
+    }
 }
 
 #[derive(Debug)]
@@ -73,7 +92,7 @@ enum Guess {
     /// No captured request began it, and this member had fallen silent.
     Timeout(Enrolled),
     /// No captured request began it. The members held so many partitions before.
-    TopicChange(usize),
+    TopicChange { partitions: usize, start: Start },
 }
 
 /// How a response changes the partitions of a member.
@@ -97,6 +116,14 @@ pub(super) fn trigger(state: &State, request: &Observation<'_>) -> Option<Trigge
         _ => return None,
     };
     Some(Trigger::by_request(cause, Some(request.sender()), None, request))
+}
+
+/// Whether a static member gets partitions of an epoch that was assigned before it asked to join.
+fn is_static_restart(state: &State, answer: &Answer<'_, '_>) -> bool {
+    let is_static_join = answer.static_id().is_some() && answer.requested() == JOIN_EPOCH;
+    let has_old_epoch = answer.granted() <= state.current && answer.request.time > state.since;
+    let is_subscription_change = state.triggers.has_rejoin_in(answer.request.index);
+    is_static_join && has_old_epoch && !is_subscription_change && assigned_topics(answer.response) > Some(0)
 }
 
 /// A hash of the topics that a heartbeat subscribes to, in any order. It only has them if they may have changed.
@@ -170,6 +197,10 @@ impl Epochs {
         let Some(id) = answer.member_id() else { return };
         let known = state.roster.take(Some(id), answer.static_id());
         let mut member = self.hear_from(id, known, answer);
+        if is_static_restart(state, answer) {
+            state.triggers.withdraw(answer.request.index);
+            member.generation = known.map_or(state.current, |known| known.generation);
+        }
         let is_new = answer.requested() == JOIN_EPOCH && member.generation == 0;
         if is_new {
             state.triggers.identify(answer.request.index, id);
@@ -193,6 +224,9 @@ impl Epochs {
         // A member whose join was put off gets the epoch of the others, but has no part in it.
         if granted > previous && !state.triggers.has_join_of(id) {
             self.advance(answer, previous);
+            if !is_new && granted == state.current {
+                state.confirm(answer, state.last);
+            }
             member.is_revoking = false;
         } else if !is_new {
             self.stay(state, answer, &mut member, difference);
@@ -200,6 +234,8 @@ impl Epochs {
         member.generation = granted;
         state.roster.insert(member);
         self.has_several_members |= state.roster.len() > 1;
+        self.knew_all_partitions = self.holdings.members() == state.roster.len();
+        self.had_partitions |= self.holdings.size() > 0;
         self.complete(state, answer, granted > previous || difference != Difference::None);
     }
 
@@ -268,7 +304,13 @@ impl Epochs {
             return;
         }
         let position = state.add_rebalance(answer);
-        self.rounds.push(Round { epoch, position, is_complete: false, guess: Guess::FirstJoin(None), late_end: None });
+        if answer.requested() == JOIN_EPOCH {
+            state.doubt(answer);
+        }
+        // The first member of a consumer group gets partitions at once. The others have to set up their state first.
+        let is_first_member = self.has_all_triggers && answer.protocol != GroupProtocol::Consumer && !has_partitions;
+        let join = if is_first_member { state.triggers.take(1).pop() } else { None };
+        self.rounds.push(Round { epoch, position, is_complete: false, guess: Guess::FirstJoin(join), late_end: None });
     }
 
     /// Adds the rebalance that has raised a known epoch by `steps`, and finds its origin.
@@ -284,24 +326,34 @@ impl Epochs {
         // The group was empty when the member joined.
         let replaces_silent = silent.is_some() && state.roster.is_empty() && answer.requested() == JOIN_EPOCH;
 
-        let guess = match (triggers.first(), silent, self.settled_partitions.take()) {
+        let revocation = self.first_revocation.take();
+        // With several steps, the revocation may have been for an epoch in between.
+        let first_sign = match revocation {
+            Some(revocation) if steps == 1 => revocation,
+            _ => Heartbeat::of(answer),
+        };
+        // The coordinator notices a change of topics when it handles the next heartbeat of any member.
+        let start =
+            if std::mem::take(&mut self.has_nothing_deferred) { Start::At(first_sign.request) } else { Start::Unknown };
+        let awaited_from = self.partitions_before_share_state(answer);
+        let settled_partitions = self.settled_partitions.take().or(awaited_from);
+
+        let guess = match (triggers.first(), silent, settled_partitions) {
             (Some(first), _, _) if replaces_silent => Guess::FirstJoin(Some(*first)),
             (None, Some(silent), _) => Guess::Timeout(silent),
-            (None, None, Some(partitions)) => Guess::TopicChange(partitions),
+            (None, None, Some(partitions)) => Guess::TopicChange { partitions, start },
             _ => Guess::None,
         };
-        let revocation = self.first_revocation.take();
-        if unexplained > 0 && silent.is_none() {
+        if unexplained > 0 && silent.is_none() && awaited_from.is_none() {
             self.lose_track();
+        }
+        if !self.knew_all_partitions {
+            // Nothing shows whether a member still waits for partitions of an earlier epoch.
+            self.rounds.clear();
         }
         let position = state.add_rebalance(answer);
         if let Some(rebalance) = answer.rebalance(position) {
-            // With several steps, the revocation may have been for an epoch in between.
-            if steps == 1
-                && let Some(time) = revocation
-            {
-                rebalance.first_sign = time;
-            }
+            rebalance.first_sign = first_sign.response;
             if unexplained == 0
                 && let Some(first) = triggers.first()
             {
@@ -320,6 +372,23 @@ impl Epochs {
         self.rounds.push(Round { epoch: state.current, position, is_complete: false, guess, late_end: None });
     }
 
+    /// A share group only assigns new partitions in a further epoch, when it has set up their state. Returns the number of
+    /// partitions so far, if that epoch may be the next one.
+    fn partitions_before_share_state(&self, answer: &Answer<'_, '_>) -> Option<usize> {
+        if answer.protocol != GroupProtocol::Share {
+            return None;
+        }
+        let mut changes = self.rounds.iter().filter_map(|round| match round.guess {
+            Guess::TopicChange { partitions, .. } if !round.is_complete => Some(partitions),
+            _ => None,
+        });
+        match (changes.next(), changes.next()) {
+            (None, _) if self.has_all_triggers && !self.had_partitions => Some(0),
+            (Some(partitions @ 1..), None) => Some(partitions),
+            _ => None,
+        }
+    }
+
     /// Notes that a member gets further partitions.
     fn gain(&mut self, state: &mut State, answer: &mut Answer<'_, '_>, member: &mut Enrolled) {
         let epoch = answer.granted();
@@ -330,11 +399,12 @@ impl Epochs {
         }
         for round in &mut self.rounds {
             if round.epoch == epoch {
+                state.confirm(answer, round.position);
                 answer.extend(round.position);
                 if let (Guess::FirstJoin(None), Some(join)) = (round.guess, join) {
                     round.guess = Guess::FirstJoin(Some(join));
                 }
-            } else if member.entered == Some(round.epoch) {
+            } else if member.entered == Some(round.epoch) && answer.protocol != GroupProtocol::Share {
                 round.late_end = Some(answer.response.time);
             }
         }
@@ -364,7 +434,7 @@ impl Epochs {
             }
             Difference::Loss => {
                 member.is_revoking = true;
-                self.first_revocation.get_or_insert(answer.response.time);
+                self.first_revocation.get_or_insert(Heartbeat::of(answer));
             }
             Difference::Unknown if !is_repeated => {
                 // It may end this rebalance as well as begin the next.
@@ -372,7 +442,9 @@ impl Epochs {
                 self.rounds.retain(|round| round.is_complete);
             }
             Difference::None if !member.is_revoking && is_heartbeat(answer.request.key) => {
-                state.triggers.drop_requests_until(answer.request.time - MAX_DEFERRAL);
+                let acted_on = answer.request.time - MAX_DEFERRAL;
+                state.triggers.drop_requests_until(acted_on);
+                self.has_nothing_deferred |= state.since < acted_on;
             }
             _ => {}
         }
@@ -392,11 +464,15 @@ impl Epochs {
         }
 
         let partitions = self.holdings.partitions();
-        let knows_partitions = self.holdings.members() == state.roster.len();
+        if self.partitions_before_share_state(answer) == Some(partitions) && partitions > 0 {
+            return;
+        }
+        let knows_partitions = self.knew_all_partitions;
         self.settled_partitions = knows_partitions.then_some(partitions);
         for round in self.rounds.iter_mut().filter(|round| !round.is_complete) {
             round.is_complete = true;
             state.with_all_members += 1;
+            state.confirm(answer, round.position);
             let Some(rebalance) = answer.rebalance(round.position) else { continue };
             rebalance.is_complete = true;
             rebalance.end = rebalance.end.max(round.late_end.unwrap_or(rebalance.end));
@@ -406,9 +482,7 @@ impl Epochs {
                     rebalance.origin = join.origin;
                 }
                 Guess::Timeout(silent) => rebalance.origin = Some(Origin::unseen(Cause::TimedOut, silent.client)),
-                Guess::TopicChange(before) if knows_partitions && before != partitions => {
-                    // The coordinator notices the change when it handles the next heartbeat of any member.
-                    let start = Start::At(rebalance.first_sign);
+                Guess::TopicChange { partitions: before, start } if knows_partitions && before != partitions => {
                     rebalance.origin = Some(Origin { start, ..Origin::unseen(Cause::TopicChanged, None) });
                 }
                 _ => {}
@@ -418,7 +492,7 @@ impl Epochs {
 
     /// Whether the captured members are all that the group has, and get no further partitions in this epoch.
     fn has_all_members(&self, state: &State, answer: &Answer<'_, '_>, has_changed: bool) -> bool {
-        if self.holdings.members() == state.roster.len() && self.holdings.size() > 0 {
+        if self.knew_all_partitions && self.holdings.size() > 0 {
             // Only a change can complete the partitions, and this looks at all topics.
             return has_changed
                 && match self.holdings.share(answer.topic_sizes) {
@@ -427,9 +501,14 @@ impl Epochs {
                     Share::Part => false,
                 };
         }
+        let Some(all_moved) = self.all_moved else { return false };
+        let were_all_heard_after =
+            |time: Time| state.roster.quietest().is_some_and(|member| member.last_contact > time);
         // A capture with the members of several hosts was made at the coordinator.
-        let sees_coordinator = self.has_several_hosts || self.has_all_triggers;
-        let were_all_heard = state.roster.quietest().is_some_and(|member| Some(member.last_contact) > self.all_moved);
-        sees_coordinator && were_all_heard
+        if self.has_several_hosts {
+            return were_all_heard_after(all_moved);
+        }
+        // The first member that was captured may have been put off, and then gets the next epoch by this time.
+        self.has_all_triggers && were_all_heard_after(all_moved + MAX_DEFERRAL)
     }
 }

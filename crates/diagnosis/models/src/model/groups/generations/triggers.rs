@@ -78,6 +78,10 @@ impl Triggers {
         self.0.iter().any(|trigger| trigger.cause() == Some(Cause::Joined))
     }
 
+    pub(super) fn has_rejoin_in(&self, message: u64) -> bool {
+        self.0.iter().any(|trigger| trigger.message == message && trigger.cause() == Some(Cause::Rejoined))
+    }
+
     pub(super) fn has_join_of(&self, member: Symbol) -> bool {
         self.0.iter().any(|trigger| trigger.member == Some(member))
     }
