@@ -82,7 +82,7 @@ fn address(host: u8) -> String {
 }
 
 /// What a host would have captured, from a little-endian pcap file with Ethernet and IPv4.
-fn packets_of(host: u8, capture: &[u8]) -> Vec<u8> {
+pub(crate) fn packets_of(host: u8, capture: &[u8]) -> Vec<u8> {
     let (header, mut rest) = capture.split_at(24);
     let mut view = header.to_vec();
     while !rest.is_empty() {

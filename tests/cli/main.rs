@@ -63,6 +63,7 @@ mod folders;
 mod follow;
 #[cfg(unix)]
 mod foreign_options;
+mod generations;
 mod grouping;
 mod guides;
 mod help;

@@ -193,6 +193,8 @@ fn groups(messages: &[Json]) -> Rows {
         {
             let generation = match api(message).as_str() {
                 "JoinGroup" => body.at("generationId").int(),
+                // A streams group has epoch 1 before its first assignment.
+                "StreamsGroupHeartbeat" if body.at("memberEpoch").int() == Some(1) => None,
                 name if name.ends_with("GroupHeartbeat") => {
                     body.at("memberEpoch").int().filter(|epoch| epoch > requested)
                 }
@@ -424,7 +426,7 @@ fn counts_all_members_of_a_large_request() {
     fs::write(&path, &capture.bytes).unwrap();
     for jobs in ["1", "2"] {
         let text = stdout(&["-q", "stats", "--by", "group", "--format", "csv", "-j", jobs, path.to_str().unwrap()]);
-        assert_eq!(text.lines().nth(1), Some("g,classic,50000,,0,,,,"));
+        assert_eq!(text.lines().nth(1), Some("g,classic,50000,,,,,,,,"));
     }
 }
 

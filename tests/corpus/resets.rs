@@ -79,7 +79,7 @@ impl<'p> Consumers<'p> {
         let finds_resends = true;
         let show_secrets = false;
         // A list of leaders has a hash of the message's bytes.
-        let needs = Needs { leaders: false, ..Needs::FINDINGS };
+        let needs = Needs { leaders: false, groups: false, ..Needs::FINDINGS };
         Self {
             summaries: Summarizer::new(catalog),
             outlines: Outliner::new(catalog),

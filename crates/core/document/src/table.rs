@@ -132,7 +132,8 @@ impl Table {
 
     /// For formats that keep the table whole: the keys of the columns with a mark. `None` if there are none.
     pub fn unfiltered_keys(&self) -> Option<Cell> {
-        let marked = self.columns.iter().filter(|column| self.filtering.is_marked(column.counted));
+        let bounds = self.bound_columns();
+        let marked = self.columns.iter().chain(&bounds).filter(|column| self.filtering.is_marked(column.counted));
         let keys: Vec<&str> = marked.map(|column| &*column.heading.key).collect();
         (!keys.is_empty()).then(|| Cell::names(keys, false))
     }

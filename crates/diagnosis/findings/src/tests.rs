@@ -14,6 +14,7 @@ mod examples;
 mod flows;
 mod form;
 mod framing;
+mod generations;
 mod instances;
 mod invariants;
 mod leaders;

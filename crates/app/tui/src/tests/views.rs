@@ -133,7 +133,7 @@ fn ladder_goes_from_generation_to_generation() {
         ui.press("4 enter 5");
         for (key, heading) in [
             ("right", " ── generation 2: thumbnails-2 joined, 2 members, took 577.8 ms ─"),
-            ("right", " ── generation 3: thumbnails-2 timed out, 1 member, took 33.4 ms ─"),
+            ("right", " ── generation 3: thumbnails-2 timed out, 1 member, took at most 40.1 ms ─"),
             ("left", " ── generation 2: "),
         ] {
             ui.press(key);

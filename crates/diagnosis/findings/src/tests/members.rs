@@ -34,7 +34,7 @@ impl Member {
             self.link,
             ApiKey::SYNC_GROUP,
             5,
-            &self.values(),
+            &[&self.values()[..], &[("generationId", int(generation))]].concat(),
             &[("protocolType", text("consumer")), ("assignment", assignment)],
         );
     }

@@ -134,7 +134,11 @@ fn an_assignment_that_a_new_coordinator_repeats_prolongs_no_rebalance() {
     let mut scenario = Scenario::new();
     for (link, epoch) in [(STALE, 0), (Link("shop", 2, 2), 1)] {
         let request = [("groupId", text("billing")), ("memberId", text("a")), ("memberEpoch", int(epoch))];
-        let response = [("memberEpoch", int(1)), ("assignment.topicPartitions[0].partitions[0]", int(0))];
+        let response = [
+            ("memberEpoch", int(1)),
+            ("assignment.topicPartitions[0].topicId", Datum::Uuid([7; 16])),
+            ("assignment.topicPartitions[0].partitions[0]", int(0)),
+        ];
         scenario.exchange(link, ApiKey::CONSUMER_GROUP_HEARTBEAT, 1, &request, &response);
         scenario.wait(15_000);
     }
@@ -143,8 +147,7 @@ fn an_assignment_that_a_new_coordinator_repeats_prolongs_no_rebalance() {
             .models()
             .groups
             .rebalances()
-            .iter()
-            .map(|rebalance| rebalance.duration().milliseconds())
+            .map(|rebalance| rebalance.duration().unwrap().value.milliseconds())
             .collect::<Vec<_>>()
     });
     assert_eq!(durations, [1]);

@@ -66,10 +66,10 @@ mod tests {
 
     #[test]
     fn reports_members_that_come_and_go() {
-        // Joining takes 2 ms, 13 times.
+        // Joining takes 2 ms, 13 times, and leaving 1 ms, 4 times. No list of members shows that those are all.
         let findings = restart(&["a", "b", "c", "d"], "range", 0);
-        let expected = "group billing keeps rebalancing. It rebalanced 9 times in 1 min 20 s, which took 26 ms in \
-                        all. billing-2 dropped out and rejoined at least 3 times.";
+        let expected = "group billing keeps rebalancing. It rebalanced 9 times in 1 min 20 s, which took at least \
+                        30 ms in all. billing-2 dropped out and rejoined at least 3 times.";
         assert_eq!(summaries(&findings, "rebalance-loop"), [expected]);
         assert_eq!(findings.len(), 1);
         assert!(restart(&["a", "b"], "range", 0).is_empty());

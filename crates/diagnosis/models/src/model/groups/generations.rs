@@ -11,6 +11,7 @@ mod classic;
 mod epochs;
 mod holdings;
 mod roster;
+mod round;
 mod triggers;
 
 use kafkascope_base::duration::Duration;

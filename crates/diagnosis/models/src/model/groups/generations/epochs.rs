@@ -15,13 +15,14 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::UNKNOWN_MEMBER_ID;
 
-use super::holdings::{Holdings, Share};
+use super::holdings::{Difference, Holdings, Share};
 use super::roster::Enrolled;
+use super::round::{Guess, Round};
 use super::triggers::Trigger;
 use super::{Answer, State};
 use crate::model::groups::protocol::{GroupProtocol, JOIN_EPOCH, assigned_topics, is_heartbeat};
 use crate::model::groups::rebalance::{Cause, Origin, Start};
-use crate::observation::{Field, Observation, Place, Symbol};
+use crate::observation::{Field, Observation, Symbol};
 
 /// The epoch that the first member of a group gets. It is 1 in the first releases with these protocols.
 const FIRST_EPOCH: i64 = 2;
@@ -48,13 +49,19 @@ pub(super) struct Epochs {
     /// When the last member got the current epoch.
     all_moved: Option<Time>,
     heartbeat_interval: Duration,
+    /// The partitions of each member were known after the last response.
+    knew_all_partitions: bool,
+    /// A member has had partitions.
+    had_partitions: bool,
+    reach: Reach,
+}
+
+/// What suggests that the capture has all members, where their partitions don't prove it.
+#[derive(Debug, Default)]
+struct Reach {
     first_host: Option<IpAddr>,
     has_several_hosts: bool,
     has_several_members: bool,
-    /// The partitions of each member were known before the last response.
-    knew_all_partitions: bool,
-    /// A member had partitions before the last response.
-    had_partitions: bool,
     /// The capture has the group's first member, and the trigger of each epoch since.
     has_all_triggers: bool,
 }
@@ -70,39 +77,6 @@ impl Heartbeat {
     fn of(answer: &Answer<'_, '_>) -> Self {
         Self { request: answer.request.time, response: answer.response.time }
     }
-}
-
-#[derive(Debug)]
-struct Round {
-    epoch: i64,
-    position: Option<usize>,
-    is_complete: bool,
-    /// What began it, if the capture turns out to have all members.
-    guess: Guess,
-    /// When a member that was new in this epoch last got partitions in a later one.
-    late_end: Option<Time>,
-}
-
-#[derive(Debug, Clone, Copy)]
-enum Guess {
-    /// The origin is known anyway, or can't be known.
-    None,
-    /// The epoch before is unknown. The request of a new member began this one if that member gets partitions in it.
-    FirstJoin(Option<Trigger>),
-    /// No captured request began it, and this member had fallen silent.
-    Timeout(Enrolled),
-    /// No captured request began it. The members held so many partitions before.
-    TopicChange { partitions: usize, start: Start },
-}
-
-/// How a response changes the partitions of a member.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Difference {
-    None,
-    Gain,
-    Loss,
-    /// Its partitions before or after aren't known.
-    Unknown,
 }
 
 /// The trigger in a heartbeat, unless that leaves the group.
@@ -146,6 +120,7 @@ impl Epochs {
         if state.roster.is_empty() && !state.triggers.has_joins() {
             // An empty group doesn't rebalance until somebody joins.
             self.empty_epochs += state.triggers.take(usize::MAX).len();
+            self.rounds.clear();
         }
     }
 
@@ -168,7 +143,7 @@ impl Epochs {
         self.settled_partitions = None;
         self.empty_epochs = 0;
         self.first_revocation = None;
-        self.has_all_triggers = false;
+        self.reach.has_all_triggers = false;
     }
 
     /// Removes up to `count` members that have missed their heartbeats, and returns the one that fell silent first.
@@ -204,11 +179,10 @@ impl Epochs {
         let is_new = answer.requested() == JOIN_EPOCH && member.generation == 0;
         if is_new {
             state.triggers.identify(answer.request.index, id);
-            self.holdings.remove(id);
             self.holdings.insert(id, Vec::new());
         }
         let was_put_off = state.triggers.has_join_of(id);
-        let difference = self.assign(id, answer);
+        let difference = self.holdings.assign(id, answer);
 
         let granted = answer.granted();
         if granted > state.current {
@@ -233,7 +207,7 @@ impl Epochs {
         }
         member.generation = granted;
         state.roster.insert(member);
-        self.has_several_members |= state.roster.len() > 1;
+        self.reach.has_several_members |= state.roster.len() > 1;
         self.knew_all_partitions = self.holdings.members() == state.roster.len();
         self.had_partitions |= self.holdings.size() > 0;
         self.complete(state, answer, granted > previous || difference != Difference::None);
@@ -244,14 +218,13 @@ impl Epochs {
         if let Some(predecessor) = known.filter(|known| known.id != id)
             && let Some(partitions) = self.holdings.remove(predecessor.id)
         {
-            self.holdings.remove(id);
             self.holdings.insert(id, partitions);
         }
         if let Some(milliseconds) = answer.response.top().int(Field::HeartbeatInterval) {
             self.heartbeat_interval = Duration::from_milliseconds(milliseconds);
         }
         let host = answer.request.client.ip();
-        self.has_several_hosts |= *self.first_host.get_or_insert(host) != host;
+        self.reach.has_several_hosts |= *self.reach.first_host.get_or_insert(host) != host;
         for round in &mut self.rounds {
             if matches!(round.guess, Guess::Timeout(silent) if silent.id == id) {
                 round.guess = Guess::None;
@@ -264,29 +237,6 @@ impl Epochs {
         member
     }
 
-    /// Applies the assignment in a response.
-    fn assign(&mut self, id: Symbol, answer: &Answer<'_, '_>) -> Difference {
-        let Some(topics) = assigned_topics(answer.response) else { return Difference::None };
-        let before = self.holdings.remove(id);
-        // Streams groups assign tasks, and the assignments of classic members aren't always read.
-        let lists_partitions = is_heartbeat(answer.request.key) && answer.response.has(Field::AssignedPartition);
-        if topics > 0 && !lists_partitions {
-            return if before.is_some_and(|before| before.is_empty()) { Difference::Gain } else { Difference::Unknown };
-        }
-
-        let mut after: Vec<Place> = answer.response.places(Field::AssignedTopic, Field::AssignedPartition).collect();
-        after.sort_unstable();
-        after.dedup();
-        let difference = match before {
-            None => Difference::Unknown,
-            Some(before) if before.iter().any(|place| after.binary_search(place).is_err()) => Difference::Loss,
-            Some(before) if before.len() < after.len() => Difference::Gain,
-            Some(_) => Difference::None,
-        };
-        self.holdings.insert(id, after);
-        difference
-    }
-
     /// Moves on to the epoch in a response. `has_partitions` is set if a new member gets some with it.
     fn begin(&mut self, state: &mut State, answer: &mut Answer<'_, '_>, has_partitions: bool) {
         let (previous, epoch) = (state.current, answer.granted());
@@ -297,7 +247,7 @@ impl Epochs {
         }
 
         self.lose_track();
-        self.has_all_triggers = epoch <= FIRST_EPOCH && answer.requested() == JOIN_EPOCH;
+        self.reach.has_all_triggers = epoch <= FIRST_EPOCH && answer.requested() == JOIN_EPOCH;
         let may_be_restart = answer.static_id().is_some() && has_partitions && epoch > FIRST_EPOCH;
         if may_be_restart {
             state.may_have_missed = true;
@@ -308,9 +258,10 @@ impl Epochs {
             state.doubt(answer);
         }
         // The first member of a consumer group gets partitions at once. The others have to set up their state first.
-        let is_first_member = self.has_all_triggers && answer.protocol != GroupProtocol::Consumer && !has_partitions;
+        let is_first_member =
+            self.reach.has_all_triggers && answer.protocol != GroupProtocol::Consumer && !has_partitions;
         let join = if is_first_member { state.triggers.take(1).pop() } else { None };
-        self.rounds.push(Round { epoch, position, is_complete: false, guess: Guess::FirstJoin(join), late_end: None });
+        self.rounds.push(Round::new(epoch, position, Guess::FirstJoin(join)));
     }
 
     /// Adds the rebalance that has raised a known epoch by `steps`, and finds its origin.
@@ -318,6 +269,7 @@ impl Epochs {
         if matches!(self.rounds.last(), Some(Round { guess: Guess::FirstJoin(None), .. })) {
             // It is unknown whether the members that have joined were put off, or began the previous epoch.
             state.triggers.drop_answered();
+            self.rounds.clear();
         }
         let expected = steps.saturating_sub(std::mem::take(&mut self.empty_epochs)).max(1);
         let triggers = state.triggers.take(expected);
@@ -369,7 +321,7 @@ impl Epochs {
         if self.rounds.len() >= MAX_OPEN_ROUNDS {
             self.rounds.remove(0);
         }
-        self.rounds.push(Round { epoch: state.current, position, is_complete: false, guess, late_end: None });
+        self.rounds.push(Round::new(state.current, position, guess));
     }
 
     /// A share group only assigns new partitions in a further epoch, when it has set up their state. Returns the number of
@@ -383,7 +335,7 @@ impl Epochs {
             _ => None,
         });
         match (changes.next(), changes.next()) {
-            (None, _) if self.has_all_triggers && !self.had_partitions => Some(0),
+            (None, _) if self.reach.has_all_triggers && !self.had_partitions => Some(0),
             (Some(partitions @ 1..), None) => Some(partitions),
             _ => None,
         }
@@ -467,26 +419,11 @@ impl Epochs {
         if self.partitions_before_share_state(answer) == Some(partitions) && partitions > 0 {
             return;
         }
-        let knows_partitions = self.knew_all_partitions;
-        self.settled_partitions = knows_partitions.then_some(partitions);
+        self.settled_partitions = self.knew_all_partitions.then_some(partitions);
         for round in self.rounds.iter_mut().filter(|round| !round.is_complete) {
-            round.is_complete = true;
             state.with_all_members += 1;
             state.confirm(answer, round.position);
-            let Some(rebalance) = answer.rebalance(round.position) else { continue };
-            rebalance.is_complete = true;
-            rebalance.end = rebalance.end.max(round.late_end.unwrap_or(rebalance.end));
-            match round.guess {
-                Guess::FirstJoin(Some(join)) => {
-                    join.add_to(rebalance);
-                    rebalance.origin = join.origin;
-                }
-                Guess::Timeout(silent) => rebalance.origin = Some(Origin::unseen(Cause::TimedOut, silent.client)),
-                Guess::TopicChange { partitions: before, start } if knows_partitions && before != partitions => {
-                    rebalance.origin = Some(Origin { start, ..Origin::unseen(Cause::TopicChanged, None) });
-                }
-                _ => {}
-            }
+            round.complete(answer, self.settled_partitions);
         }
     }
 
@@ -497,7 +434,7 @@ impl Epochs {
             return has_changed
                 && match self.holdings.share(answer.topic_sizes) {
                     Share::All => true,
-                    Share::WithoutGaps => self.has_several_members,
+                    Share::WithoutGaps => self.reach.has_several_members || self.reach.has_all_triggers,
                     Share::Part => false,
                 };
         }
@@ -505,10 +442,10 @@ impl Epochs {
         let were_all_heard_after =
             |time: Time| state.roster.quietest().is_some_and(|member| member.last_contact > time);
         // A capture with the members of several hosts was made at the coordinator.
-        if self.has_several_hosts {
+        if self.reach.has_several_hosts {
             return were_all_heard_after(all_moved);
         }
         // The first member that was captured may have been put off, and then gets the next epoch by this time.
-        self.has_all_triggers && were_all_heard_after(all_moved + MAX_DEFERRAL)
+        self.reach.has_all_triggers && were_all_heard_after(all_moved + MAX_DEFERRAL)
     }
 }

@@ -6,7 +6,9 @@ use foldhash::HashMap;
 use kafkascope_base::bounded::Table;
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::observation::{Observation, Place, Symbol, Symbols};
+use super::Answer;
+use crate::model::groups::protocol::{assigned_topics, is_heartbeat};
+use crate::observation::{Field, Observation, Place, Symbol, Symbols};
 
 /// The number of partitions of each topic, as Metadata has last listed them.
 #[derive(Debug, Default)]
@@ -40,6 +42,16 @@ pub(super) struct Holdings {
     /// For each topic and partition, the number of members that hold it. Share consumers have them in common.
     holders: HashMap<Symbol, BTreeMap<i64, u32>>,
     size: usize,
+}
+
+/// How a response changes the partitions of a member.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Difference {
+    None,
+    Gain,
+    Loss,
+    /// Its partitions before or after aren't known.
+    Unknown,
 }
 
 /// How much of their topics the members hold.
@@ -84,8 +96,32 @@ impl Holdings {
         share
     }
 
-    /// Gives sorted partitions to a member that has none.
+    /// Applies the assignment in a response.
+    pub(super) fn assign(&mut self, id: Symbol, answer: &Answer<'_, '_>) -> Difference {
+        let Some(topics) = assigned_topics(answer.response) else { return Difference::None };
+        let before = self.remove(id);
+        // Streams groups assign tasks, and the assignments of classic members aren't always read.
+        let lists_partitions = is_heartbeat(answer.request.key) && answer.response.has(Field::AssignedPartition);
+        if topics > 0 && !lists_partitions {
+            return if before.is_some_and(|before| before.is_empty()) { Difference::Gain } else { Difference::Unknown };
+        }
+
+        let mut after: Vec<Place> = answer.response.places(Field::AssignedTopic, Field::AssignedPartition).collect();
+        after.sort_unstable();
+        after.dedup();
+        let difference = match before {
+            None => Difference::Unknown,
+            Some(before) if before.iter().any(|place| after.binary_search(place).is_err()) => Difference::Loss,
+            Some(before) if before.len() < after.len() => Difference::Gain,
+            Some(_) => Difference::None,
+        };
+        self.insert(id, after);
+        difference
+    }
+
+    /// Gives a member these sorted partitions, and no others.
     pub(super) fn insert(&mut self, member: Symbol, partitions: Vec<Place>) {
+        self.remove(member);
         for (topic, partition) in &partitions {
             *self.holders.entry(*topic).or_default().entry(*partition).or_default() += 1;
         }
