@@ -1,5 +1,6 @@
 //! Rebalances that the lab doesn't make: each scenario follows a branch of Kafka's `GroupMetadataManager`.
 
+use kafkascope_base::measured::Measured;
 use kafkascope_protocol::encode::Datum;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::REBALANCE_IN_PROGRESS;
@@ -212,4 +213,70 @@ fn a_rebalance_is_not_over_while_a_partition_has_no_owner() {
     it.wait(1000);
     C.beat(&mut it, [4, 4], None, Some(&[1]));
     assert_eq!(last(&it), "1005, member joined, c");
+}
+
+#[test]
+fn partitions_that_go_to_an_unseen_member_are_no_change_of_topics() {
+    let mut it = started_with_epochs();
+    A.beat(&mut it, [3, 4], None, None);
+    B.beat(&mut it, [3, 4], None, Some(&[2]));
+    assert_eq!(last(&it), "at least 1, -, -");
+}
+
+#[test]
+fn the_time_in_which_a_group_is_empty_is_no_part_of_a_rebalance() {
+    // The last member leaves a classic group, and one of another protocol creates it again.
+    let mut it = started(&[A], &[]);
+    let leave = [("groupId", text("billing")), ("members[0].memberId", text(A.id))];
+    it.exchange(A.link, ApiKey::LEAVE_GROUP, 5, &leave, &[]);
+    it.wait(60_000);
+    C.beat(&mut it, [0, 2], Some("orders"), Some(&[0, 1]));
+    assert_eq!(last(&it), "1, member joined, c");
+
+    // One member leaves, and the other one crashes.
+    let mut it = started_with_epochs();
+    A.beat(&mut it, [-1, -1], None, None);
+    it.wait(600_000);
+    C.beat(&mut it, [0, 6], Some("orders"), Some(&[0, 1, 2, 3]));
+    assert_eq!(last(&it), "1, member joined, c");
+}
+
+#[test]
+fn a_request_to_a_dead_coordinator_begins_nothing() {
+    let mut it = started(&[A], &[]);
+    A.join(&mut it);
+    it.wait(30_000);
+    let joins = [Member { link: Link("a", 4, 2), ..A }.join(&mut it)];
+    complete(&mut it, 2, &joins, &[]);
+    assert_eq!(last(&it), "1, member rejoined, a");
+}
+
+#[test]
+fn a_session_begins_anew_when_a_long_wait_for_the_generation_ends() {
+    let mut it = started(&[A], &[]);
+    let (doomed, _) = B.enter(&mut it);
+    it.wait(3 * SESSION_TIMEOUT);
+    let joins = [A.react(&mut it, 1)];
+    complete(&mut it, 2, &joins, &[doomed]);
+    it.wait(1000);
+    let joins = [C.enter(&mut it), A.react(&mut it, 2)];
+    it.wait(SESSION_TIMEOUT);
+    complete(&mut it, 3, &joins, &[]);
+    assert_eq!(last(&it), "10003, member joined, c");
+}
+
+#[test]
+fn only_a_member_that_stays_shows_that_there_was_no_rebalance() {
+    for (stays, expected) in [(true, Some(0)), (false, None)] {
+        let mut it = Scenario::new();
+        A.beat(&mut it, [5, 5], None, None);
+        if !stays {
+            A.beat(&mut it, [-1, -1], None, None);
+        }
+        let count = it.analyze(|analysis| {
+            let groups = &analysis.models().groups;
+            groups.all().find_map(|(_, group)| groups.rebalance_count(group))
+        });
+        assert_eq!(count, expected.map(Measured::exact));
+    }
 }

@@ -25,6 +25,7 @@ mod rejected_commits;
 
 use foldhash::HashMap;
 use kafkascope_base::bounded::Table;
+use kafkascope_base::measured::Measured;
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
@@ -67,8 +68,9 @@ pub struct Groups {
     counted_ids: Table<(Symbol, Symbol), (), MAX_MEMBER_IDS>,
     generation_entries: usize,
     topic_sizes: TopicSizes,
-    /// The time of the first request of any kind.
+    /// The times of the first and the last request of any kind.
     start: Option<Time>,
+    end: Time,
     /// A member or a rebalance didn't fit.
     has_overflowed: bool,
 }
@@ -129,6 +131,11 @@ impl Groups {
         self.rebalance(self.get(group)?.generations.last_rebalance()?)
     }
 
+    /// How often a group rebalanced in the time of the capture. `None` if no member would have shown it.
+    pub fn rebalance_count(&self, group: &Group) -> Option<Measured<u64>> {
+        group.generations.rebalances(self.end)
+    }
+
     /// How long the rebalances of each group took.
     pub fn rebalance_durations(&self) -> HashMap<Symbol, Durations> {
         let mut by_group = HashMap::<Symbol, Durations>::default();
@@ -136,7 +143,8 @@ impl Groups {
             by_group.entry(rebalance.group).or_default().add(rebalance);
         }
         for (name, durations) in &mut by_group {
-            let is_exact = self.get(*name).is_some_and(|group| group.generations.rebalances().is_exact());
+            let count = self.get(*name).and_then(|group| self.rebalance_count(group));
+            let is_exact = count.is_some_and(|count| count.is_exact());
             if !is_exact || self.last_rebalance(*name).is_none() {
                 durations.add_unseen();
             }
@@ -240,6 +248,7 @@ impl Groups {
         last_fetch: LastFetch<'_>,
     ) {
         self.start.get_or_insert(request.time);
+        self.end = self.end.max(request.time);
         // Requests such as OffsetFetch can name several groups.
         for name in request.rows_with(Field::Group).filter_map(|(_, name)| name.name()) {
             let (_, group) = self.by_name.row(name);

@@ -716,7 +716,7 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
             (_, Value::Int(value)) => FactValue::Int(value),
             (_, Value::Uint(value)) => FactValue::Int(i64::try_from(value).unwrap_or(i64::MAX)),
             (_, Value::Bool(value)) => FactValue::Int(value.into()),
-            (Field::Topic, Value::String(Some(name))) if !name.is_empty() => self.topic(name),
+            (Field::Topic | Field::Subscribed, Value::String(Some(name))) if !name.is_empty() => self.topic(name),
             (Field::Group | Field::Transaction | Field::CoordinatorKey, Value::String(Some(name @ [_, ..]))) => {
                 self.in_cluster(name, 0)
             }

@@ -28,7 +28,7 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     columns.add("protocol", "Protocol", |row| row.stats.protocol.name()).priority(3);
     columns.add("members", "Member ids", |row| Cell::unless_zero(row.stats.members));
     columns.add("generations", "Generations", |row| Cell::unless_zero(row.stats.generation_count())).priority(4);
-    columns.add_measured("rebalances", "Rebalances", |row| row.stats.rebalances());
+    columns.add_measured("rebalances", "Rebalances", |row| models.groups.rebalance_count(row.stats));
     columns.add_measured("rebalance_max_ms", "Longest rebalance", |row| durations.get(row.key?)?.longest()).priority(2);
     columns
         .add("lag", "Lag", |row| lags.get(row.key?)?.records.map(Cell::Int))

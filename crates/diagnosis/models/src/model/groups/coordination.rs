@@ -183,7 +183,8 @@ impl Step<'_, '_> {
         let is_static = self.request.top().name(Field::Instance).is_some();
         if granted == self.group.generation() {
             // Static members return to their generation, and the newer protocols may put off the next assignment.
-            is_new_member && !is_static && self.other_members() == 0
+            let was_only_fenced = self.group.generations.has_member(id);
+            is_new_member && !is_static && !was_only_fenced && self.other_members() == 0
         } else if self.is_heartbeat() {
             let resumes_own_epoch = is_static && granted == self.member.generation;
             !resumes_own_epoch

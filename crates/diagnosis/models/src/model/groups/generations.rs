@@ -35,6 +35,8 @@ const MAX_HEARTBEAT_INTERVAL: Duration = Duration::from_seconds(10);
 
 #[derive(Debug, Default)]
 pub(super) struct Generations {
+    /// The protocol of the last response without an error.
+    protocol: GroupProtocol,
     state: State,
     classic: Classic,
     epochs: Epochs,
@@ -119,20 +121,33 @@ impl Generations {
         self.state.since
     }
 
-    /// The number of rebalances. It is a lower bound unless the capture would have shown each one.
-    pub(super) fn rebalances(&self) -> Measured<u64> {
+    /// The number of rebalances that members were captured in.
+    pub(super) fn captured(&self) -> u64 {
+        self.state.count - self.state.doubted
+    }
+
+    /// The number of rebalances until a time. It is a lower bound unless the capture would have shown each one.
+    pub(super) fn rebalances(&self, end: Time) -> Option<Measured<u64>> {
         let state = &self.state;
         let is_under_way = !state.triggers.is_empty() && !state.roster.is_empty();
         let may_have_more = state.may_have_missed || state.is_in_doubt || state.is_redirected || is_under_way;
-        if may_have_more || state.with_all_members < state.count {
-            return Measured::at_least(state.count - state.doubted);
+        let is_exact = !may_have_more && state.with_all_members == state.count;
+        if self.captured() > 0 {
+            return Some(if is_exact { Measured::exact(state.count) } else { Measured::at_least(self.captured()) });
         }
-        Measured::exact(state.count)
+        // Only a member that stays to the end shows that there was none.
+        let last_heard = state.roster.by_silence().next_back()?;
+        let has_stayed = last_heard.generation > 0 && end - last_heard.last_contact <= MAX_HEARTBEAT_INTERVAL;
+        (is_exact && has_stayed).then_some(Measured::exact(0))
     }
 
     /// The number of rebalances, with those that are still in doubt.
     pub(super) fn begun(&self) -> u64 {
         self.state.count
+    }
+
+    pub(super) fn has_member(&self, id: Option<Symbol>) -> bool {
+        self.state.roster.get(id, None).is_some_and(|member| !member.is_pending)
     }
 
     pub(super) fn last_rebalance(&self) -> Option<usize> {
@@ -190,6 +205,15 @@ impl Generations {
     pub(super) fn success(&mut self, answer: &mut Answer<'_, '_>) {
         self.state.is_redirected = false;
         let requested = answer.requested();
+        let previous_protocol = std::mem::replace(&mut self.protocol, answer.protocol);
+        let has_changed_protocol = previous_protocol != answer.protocol && previous_protocol != GroupProtocol::Unknown;
+        if has_changed_protocol
+            && requested == JOIN_EPOCH
+            && self.state.roster.by_silence().all(|member| member.is_pending)
+        {
+            // An empty group is deleted when a member of another protocol joins.
+            self.restart();
+        }
         if requested > self.state.current {
             // The rebalance that led to this generation wasn't captured.
             let has_come_late = answer.request.time - answer.capture_start > MAX_HEARTBEAT_INTERVAL;

@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
 
-use kafkascope_base::measured::Measured;
 use kafkascope_base::time::Time;
 
 use super::generations::Generations;
@@ -63,14 +62,7 @@ impl Group {
 
     /// The number of rebalances that members were captured in.
     pub fn captured_rebalances(&self) -> u64 {
-        self.generations.rebalances().value
-    }
-
-    /// The number of rebalances in the time of the capture. `None` if it has no member that would have shown them.
-    pub fn rebalances(&self) -> Option<Measured<u64>> {
-        let count = self.generations.rebalances();
-        let is_known = count.value > 0 || (count.is_exact() && self.generation() > 0);
-        is_known.then_some(count)
+        self.generations.captured()
     }
 
     /// Notes any request that names the group.

@@ -159,6 +159,7 @@ impl Classic {
             member.entered = Some(granted);
         }
         member.renew_session(answer);
+        member.last_contact = member.last_contact.max(state.since);
         member.generation = granted;
         member.is_pending = false;
         member.awaits_sync = takes_part || (member.awaits_sync && !is_static_restart);
@@ -238,6 +239,8 @@ fn read_list(
         if member.is_pending {
             member.entered = Some(state.current);
         }
+        // The sessions of all members begin anew when they get the generation.
+        member.last_contact = member.last_contact.max(state.since);
         arrivals += u64::from(member.entered == Some(state.current));
         change.size += 1;
         state.roster.insert(member);

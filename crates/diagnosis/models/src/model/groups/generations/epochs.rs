@@ -46,6 +46,8 @@ pub(super) struct Epochs {
     first_revocation: Option<Heartbeat>,
     /// A heartbeat has shown that no assignment was put off after that of the current epoch.
     has_nothing_deferred: bool,
+    /// Since the current epoch, a member from before the capture has sent its subscription, which may be a new one.
+    may_have_resubscribed: bool,
     /// When the last member got the current epoch.
     all_moved: Option<Time>,
     heartbeat_interval: Duration,
@@ -102,14 +104,17 @@ fn is_static_restart(state: &State, answer: &Answer<'_, '_>) -> bool {
 
 /// A hash of the topics that a heartbeat subscribes to, in any order. It only has them if they may have changed.
 fn subscription(request: &Observation<'_>) -> Option<u64> {
-    let topics = request.rows_with(Field::Subscribed).filter_map(|(_, topic)| topic.name());
-    topics.map(|topic| FixedState::default().hash_one(topic)).reduce(u64::wrapping_add)
+    subscribed_topics(request).map(|topic| FixedState::default().hash_one(topic)).reduce(u64::wrapping_add)
+}
+
+fn subscribed_topics(request: &Observation<'_>) -> impl Iterator<Item = Symbol> {
+    request.rows_with(Field::Subscribed).filter_map(|(_, topic)| topic.name())
 }
 
 /// Members that go.
 impl Epochs {
     pub(super) fn size(&self) -> usize {
-        self.holdings.size()
+        self.holdings.size() + self.holdings.subscribed.len()
     }
 
     /// Notes that a member is no longer in the roster, and that the last trigger says so.
@@ -225,15 +230,21 @@ impl Epochs {
         }
         let host = answer.request.client.ip();
         self.reach.has_several_hosts |= *self.reach.first_host.get_or_insert(host) != host;
+        let is_sender =
+            |other: Enrolled| other.id == id || (other.static_id.is_some() && other.static_id == answer.static_id());
         for round in &mut self.rounds {
-            if matches!(round.guess, Guess::Timeout(silent) if silent.id == id) {
+            if matches!(round.guess, Guess::Timeout(silent) if is_sender(silent)) {
                 round.guess = Guess::None;
             }
         }
 
         let mut member = Enrolled { id, is_pending: false, ..known.unwrap_or(Enrolled::new(id, None)) };
         member.renew_session(answer);
-        member.subscription = subscription(answer.request).or(member.subscription);
+        if let Some(hash) = subscription(answer.request) {
+            let is_first_seen = member.subscription.replace(hash).is_none();
+            self.may_have_resubscribed |= is_first_seen && answer.requested() != JOIN_EPOCH;
+            self.holdings.subscribed = subscribed_topics(answer.request).collect();
+        }
         member
     }
 
@@ -271,12 +282,14 @@ impl Epochs {
             state.triggers.drop_answered();
             self.rounds.clear();
         }
-        let expected = steps.saturating_sub(std::mem::take(&mut self.empty_epochs)).max(1);
+        let empty_epochs = std::mem::take(&mut self.empty_epochs);
+        let expected = steps.saturating_sub(empty_epochs).max(1);
         let triggers = state.triggers.take(expected);
         let unexplained = expected - triggers.len();
         let silent = self.expire(state, unexplained, answer.response.time);
-        // The group was empty when the member joined.
         let replaces_silent = silent.is_some() && state.roster.is_empty() && answer.requested() == JOIN_EPOCH;
+        // If the group has members outside the capture, its rebalance may have begun with an earlier trigger.
+        let seemed_empty = replaces_silent || (empty_epochs > 0 && unexplained == 0);
 
         let revocation = self.first_revocation.take();
         // With several steps, the revocation may have been for an epoch in between.
@@ -289,11 +302,13 @@ impl Epochs {
             if std::mem::take(&mut self.has_nothing_deferred) { Start::At(first_sign.request) } else { Start::Unknown };
         let awaited_from = self.partitions_before_share_state(answer);
         let settled_partitions = self.settled_partitions.take().or(awaited_from);
+        let may_have_resubscribed = std::mem::take(&mut self.may_have_resubscribed);
+        let first_join = triggers.iter().find(|trigger| trigger.cause() == Some(Cause::Joined));
 
         let guess = match (triggers.first(), silent, settled_partitions) {
-            (Some(first), _, _) if replaces_silent => Guess::FirstJoin(Some(*first)),
+            (Some(_), _, _) if seemed_empty => Guess::FirstJoin(first_join.copied()),
             (None, Some(silent), _) => Guess::Timeout(silent),
-            (None, None, Some(partitions)) => Guess::TopicChange { partitions, start },
+            (None, None, Some(partitions)) if !may_have_resubscribed => Guess::TopicChange { partitions, start },
             _ => Guess::None,
         };
         if unexplained > 0 && silent.is_none() && awaited_from.is_none() {
@@ -310,7 +325,7 @@ impl Epochs {
                 && let Some(first) = triggers.first()
             {
                 first.add_to(rebalance);
-                rebalance.origin = first.origin;
+                rebalance.origin = if seemed_empty { None } else { first.origin };
             }
         }
         for trigger in &triggers {
@@ -416,7 +431,13 @@ impl Epochs {
         }
 
         let partitions = self.holdings.partitions();
-        if self.partitions_before_share_state(answer) == Some(partitions) && partitions > 0 {
+        let awaits_share_state = self.partitions_before_share_state(answer) == Some(partitions) && partitions > 0;
+        // Without a trigger that explains it, a member outside the capture may have taken a whole topic.
+        let has_lost_topic = self.rounds.iter().any(|round| {
+            !round.is_complete
+                && matches!(round.guess, Guess::TopicChange { partitions: before, .. } if partitions < before)
+        });
+        if awaits_share_state || has_lost_topic {
             return;
         }
         self.settled_partitions = self.knew_all_partitions.then_some(partitions);

@@ -42,6 +42,8 @@ pub(super) struct Holdings {
     /// For each topic and partition, the number of members that hold it. Share consumers have them in common.
     holders: HashMap<Symbol, BTreeMap<i64, u32>>,
     size: usize,
+    /// The topics in the last subscription of any member.
+    pub subscribed: Vec<Symbol>,
 }
 
 /// How a response changes the partitions of a member.
@@ -81,6 +83,10 @@ impl Holdings {
     }
 
     pub(super) fn share(&self, sizes: &TopicSizes) -> Share {
+        let exists = |topic: &Symbol| sizes.by_topic.get(topic).is_some_and(|size| *size > 0);
+        if self.subscribed.iter().any(|topic| exists(topic) && !self.holders.contains_key(topic)) {
+            return Share::Part;
+        }
         let mut share = Share::All;
         for (topic, partitions) in &self.holders {
             let highest = partitions.keys().next_back().and_then(|highest| usize::try_from(*highest).ok());

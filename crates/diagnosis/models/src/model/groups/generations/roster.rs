@@ -145,7 +145,7 @@ impl Roster {
     }
 
     /// The members, starting with the one that was heard from least recently.
-    pub(super) fn by_silence(&self) -> impl Iterator<Item = &Enrolled> {
+    pub(super) fn by_silence(&self) -> impl DoubleEndedIterator<Item = &Enrolled> {
         self.by_contact.iter().filter_map(|(_, id)| self.members.get(id))
     }
 }

@@ -1,9 +1,11 @@
 //! The messages that show that a group is going to rebalance.
 
+use std::net::SocketAddr;
+
 use kafkascope_base::time::Time;
 
 use crate::model::groups::rebalance::{Cause, Origin, Rebalance, Start};
-use crate::observation::{Client, Observation, Symbol};
+use crate::observation::{Client, Instance, Observation, Symbol};
 
 /// Only the first triggers of a rebalance matter. This leaves room for the members that start together.
 const MAX_TRIGGERS: usize = 256;
@@ -18,6 +20,8 @@ pub(super) struct Trigger {
     pub message: u64,
     pub time: Time,
     is_match: bool,
+    sender: Instance,
+    coordinator: SocketAddr,
 }
 
 impl Trigger {
@@ -33,7 +37,15 @@ impl Trigger {
 
     /// A message that follows from an earlier event.
     pub(super) fn sign(message: &Observation<'_>) -> Self {
-        Self { origin: None, member: None, message: message.index, time: message.time, is_match: message.is_match }
+        Self {
+            origin: None,
+            member: None,
+            message: message.index,
+            time: message.time,
+            is_match: message.is_match,
+            sender: message.instance(),
+            coordinator: message.broker,
+        }
     }
 
     /// A response that tells a member of an event that had no message.
@@ -69,6 +81,10 @@ impl Triggers {
     }
 
     pub(super) fn add(&mut self, trigger: Trigger) {
+        // A client that asks another broker has got no answer from the first, which may never have seen its request.
+        self.0.retain(|earlier| {
+            earlier.sender != trigger.sender || earlier.coordinator == trigger.coordinator || earlier.member.is_some()
+        });
         if self.0.len() < MAX_TRIGGERS {
             self.0.push(trigger);
         }
