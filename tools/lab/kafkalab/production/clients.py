@@ -34,8 +34,8 @@ class Clients:
         return [self.python, "-B", SOURCES / "admin.py"]
 
 
-def install(area: Path, libs: Path, classes: Path) -> Clients:
-    """Installs the libraries that are missing, and compiles the Java application into `classes`."""
+def install_python(area: Path) -> Path:
+    """Returns a Python that has the client libraries."""
     venv = Path(os.environ.get("LAB_VENV") or area / "venv").resolve()
     python = venv / "bin/python"
     if not python.exists():
@@ -43,6 +43,12 @@ def install(area: Path, libs: Path, classes: Path) -> Clients:
     imports: Command = [python, "-B", "-c", "import aiokafka, confluent_kafka, kafka"]
     if subprocess.run(imports, capture_output=True, check=False).returncode:
         run([python, "-m", "pip", "install", "-q", *PYTHON_PACKAGES])
+    return python
+
+
+def install(area: Path, libs: Path, classes: Path) -> Clients:
+    """Installs the libraries that are missing, and compiles the Java application into `classes`."""
+    python = install_python(area)
     node_modules = Path(os.environ.get("LAB_NODE_MODULES") or area / "node_modules").resolve()
     if not (node_modules / "kafkajs").is_dir():
         require("npm")
