@@ -22,10 +22,14 @@ from kafkalab.groups.logs import Range
 from kafkalab.groups.truth import Truth
 from kafkalab.system import require, run_main
 
+# A bound also counts if a timeout began the rebalance.
+EXPLAINED_PERCENT = 95
+
 
 @dataclass
 class Part:
     name: str
+    host: str | None
     packets: list[pcap.Packet]
 
 
@@ -38,37 +42,44 @@ def main() -> int:
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="write the parts there, to look at them")
     options = parser.parse_args()
     require(options.program)
-    grades: collections.Counter[tuple[str, bool, str]] = collections.Counter()
-    problems = 0
+    comparisons = []
     with tempfile.TemporaryDirectory() as scratch:
         folder = options.keep or Path(scratch)
         folder.mkdir(parents=True, exist_ok=True)
         for path in options.captures:
-            for comparison in compare(options.program, path, folder, options.periods, options.seed):
-                for problem in comparison.problems:
-                    print(f"{comparison.capture.name}: {problem}")
-                problems += len(comparison.problems)
-                grades.update((kind, comparison.is_whole, grade) for kind, grade in comparison.grades)
-    print(f"\n{'':24}{'whole':>8}{'parts':>40}\n{'':24}" + "".join(f"{grade:>8}" for grade in (*GRADES, "", *GRADES)))
-    for kind in sorted({kind for kind, _, _ in grades}):
-        halves = ("".join(f"{grades[kind, is_whole, grade]:8}" for grade in GRADES) for is_whole in (True, False))
-        print(f"{kind:24}" + f"{'':8}".join(halves))
-    print(f"\n{problems} problems")
+            comparisons += compare(options.program, path, folder, options.periods, options.seed)
+    problems = [f"{done.capture.name}: {problem}" for done in comparisons for problem in done.problems]
+    reached = sum(len(done.explained) for done in comparisons)
+    unexplained = [name for done in comparisons for name, is_explained in done.explained.items() if not is_explained]
+    if 100 * len(unexplained) > (100 - EXPLAINED_PERCENT) * reached:
+        problems.append(f"fewer than {EXPLAINED_PERCENT} % of the rebalances have an exact duration and a cause")
+    print(*problems, sep="\n")
+    print_grades(comparisons)
+    print(f"{len(unexplained)} of {reached} rebalances lack an exact duration or a cause", *unexplained, sep="\n  ")
+    print(f"{len(problems)} problems")
     return 1 if problems else 0
+
+
+def print_grades(comparisons: list[Comparison]) -> None:
+    counts = collections.Counter((kind, done.is_whole, grade) for done in comparisons for kind, grade in done.grades)
+    for title, is_whole in (("whole captures", True), ("parts", False)):
+        print(f"\n{title:24}", *(f"{grade:>8}" for grade in GRADES))
+        for kind in sorted({kind for kind, _, _ in counts}):
+            print(f"{kind:24}", *(f"{counts[kind, is_whole, grade]:8}" for grade in GRADES))
+    print()
 
 
 def compare(program: str, path: Path, folder: Path, periods: int, seed: int) -> list[Comparison]:
     name = path.name.removesuffix(".pcap.gz")
     truth = Truth.read(path.with_name(f"{name}.truth.json"))
     capture = gzip.decompress(path.read_bytes())
-    whole = Part("whole", list(pcap.packets(capture)))
+    whole = Part("whole", None, list(pcap.packets(capture)))
 
     def judge(part: Part) -> Comparison:
         cut = folder / f"{name}-{part.name}.pcap"
         cut.write_bytes(capture[: pcap.FILE_HEADER] + b"".join(packet.record for packet in part.packets))
         times = [packet.time for packet in part.packets]
-        host = next((host for host in part.packets[0].hosts() if host in part.name.split("-")), None)
-        comparison = Comparison(program, cut, truth, Range(min(times), max(times)), host, part is whole)
+        comparison = Comparison(program, cut, truth, Range(min(times), max(times)), part.host, part is whole)
         comparison.run()
         return comparison
 
@@ -82,14 +93,15 @@ def parts_of(whole: Part, periods: int, chance: random.Random) -> Iterator[Part]
     for packet in whole.packets:
         for host in packet.hosts():
             by_host[host].append(packet)
-    hosts = [Part(host, by_host[host]) for host in sorted(by_host)]
+    hosts = [Part(host, host, by_host[host]) for host in sorted(by_host)]
     yield from hosts
     origin = whole.packets[0].time
     for number in range(periods):
         source = chance.choice(hosts) if number % 2 else whole
         first, last = sorted(chance.sample(range(len(source.packets)), 2))
         packets = source.packets[first : last + 1]
-        yield Part(f"{source.name}-from-{packets[0].time - origin:.3f}-to-{packets[-1].time - origin:.3f}", packets)
+        name = f"{source.name}-from-{packets[0].time - origin:.3f}-to-{packets[-1].time - origin:.3f}"
+        yield Part(name, source.host, packets)
 
 
 if __name__ == "__main__":

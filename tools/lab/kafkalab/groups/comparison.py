@@ -17,8 +17,6 @@ from .truth import SLOW_MS, Change, Transaction, Truth
 GRADES = ("exact", "bound", "unknown", "wrong")
 AT_LEAST, AT_MOST = "at least", "at most"
 GONE = "member gone"
-# The share of a whole capture's rebalances that must have a duration and a cause.
-EXPLAINED_PERCENT = 95
 # The manual lets the end of a log count as known for so many seconds.
 FRESH = 2
 Row = dict[str, Any]
@@ -37,6 +35,8 @@ class Comparison:
     # The kind and the grade of each figure.
     grades: list[tuple[str, str]] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
+    # Whether each rebalance that a member reached has a cause and its duration. Only filled for a whole capture.
+    explained: dict[str, bool] = field(default_factory=dict)
 
     def run(self) -> None:
         self.rebalances()
@@ -83,7 +83,6 @@ class Comparison:
 
     def rebalances(self) -> None:
         unmatched = {(true.group, true.generation): true for true in self.truth.rebalances}
-        explained = []
         for row in self.table("rebalance"):
             subject = f"{row['group']} generation {row['generation']}"
             true = unmatched.pop((row["group"], row["generation"]), None)
@@ -93,16 +92,11 @@ class Comparison:
             self.grades.append(("rebalance row", "exact"))
             self.rebalance(f"{subject} ({clock(true.start)}, until {clock(true.end)})", row, true)
             is_exact = not row.get("duration_ms_bound") or true.causes[0].name == TIMED_OUT
-            if row["duration_ms"] is not None and is_exact and row["cause"]:
-                explained.append(true)
-        if not self.is_whole:
-            return
-        reached = [true for true in self.truth.rebalances if true.reached]
-        self.problems += [f"no row for {name_of(true)}" for true in unmatched.values() if true.reached]
-        unexplained = [name_of(true) for true in reached if true not in explained]
-        if 100 * len(unexplained) > (100 - EXPLAINED_PERCENT) * len(reached):
-            share = f"{len(unexplained)} of {len(reached)} rebalances"
-            self.problems.append(f"{share} lack an exact duration or a cause: {', '.join(unexplained)}")
+            if self.is_whole and true.reached:
+                self.explained[subject] = row["duration_ms"] is not None and is_exact and row["cause"] is not None
+        if self.is_whole:
+            missing = [true for true in unmatched.values() if true.reached]
+            self.problems += [f"no row for {true.group} generation {true.generation}" for true in missing]
 
     def rebalance(self, subject: str, row: Row, true: Rebalance) -> None:
         self.figure("rebalance", subject, row, "duration_ms", milliseconds(true.start, true.end))
@@ -248,10 +242,6 @@ def milliseconds(start: Range, end: Range) -> Range:
 
 def contains(period: Range, *times: Range) -> bool:
     return all(period.low <= span.low and span.high <= period.high for span in times)
-
-
-def name_of(rebalance: Rebalance) -> str:
-    return f"{rebalance.group} generation {rebalance.generation}"
 
 
 def seconds(text: str) -> float:

@@ -73,8 +73,11 @@ class Batch:
 
 class Logs:
     def __init__(self, work: Path) -> None:
-        self.lines = sorted(read_lines(work, "server.log"), key=lambda line: line.time)
         self.requests = sorted(captured_requests(work), key=lambda request: request.sent)
+        lines = sorted(read_lines(work, "server.log"), key=lambda line: line.time)
+        self.lines = [line for line in lines if line.time <= self.requests[-1].sent]
+        # These aren't captured if a broker sends them to itself.
+        self.marker_writes = [line for line in read_lines(work, "request.log") if '"WRITE_TXN_MARKERS"' in line.text]
         self.batches = {path.parent.name: list(read_batches(path)) for path in work.glob("[12]/data/*/*.log")}
         self.topics = {
             topic["topicId"]: topic["name"]
@@ -89,6 +92,19 @@ class Logs:
     def topic(self, element: Any) -> str:
         """Returns the name of a topic in a request or response, which may only have its id."""
         return str(element.get("name") or self.topics[element["topicId"]])
+
+    def marker_span(self, partition: str, marker: Batch) -> Range:
+        """Returns the time from a marker's timestamp until the request that wrote it was done."""
+        topic, _, index = partition.rpartition("-")
+        done = [
+            line.time + MILLISECOND
+            for line in self.marker_writes
+            for asked in entry_of(line)["request"]["markers"]
+            for written in asked["topics"]
+            if line.time >= marker.time and asked["producerId"] == marker.producer
+            if written["name"] == topic and int(index) in written["partitionIndexes"]
+        ]
+        return Range(marker.time, min(done))
 
     def appended(self, produce: Request) -> Iterator[tuple[str, int]]:
         """Yields the partition and the first offset of each accepted batch."""
@@ -107,10 +123,14 @@ def read_lines(work: Path, name: str) -> Iterator[Line]:
                 yield Line(int(time) * MILLISECOND, text)
 
 
+def entry_of(line: Line) -> Any:
+    return json.loads(line.text.removeprefix(REQUEST_PREFIX.decode()))
+
+
 def captured_requests(work: Path) -> Iterator[Request]:
     times = pcap.message_times(pcap.packets((work / "all.pcap").read_bytes()))
     for line in read_lines(work, "request.log"):
-        entry = json.loads(line.text.removeprefix(REQUEST_PREFIX.decode()))
+        entry = entry_of(line)
         header = entry["requestHeader"]
         broker, source, *_ = entry["connection"].split("-")
         sent = times.get((source, broker, header["correlationId"]))

@@ -11,6 +11,7 @@ from .logs import MILLISECOND, Line, Logs, Range, Request
 JOINED, LEFT, REJOINED = "member joined", "member left", "member rejoined"
 TIMED_OUT, TOPIC_CHANGED = "member timed out", "topic changed"
 HEARTBEATS = ("CONSUMER_GROUP_HEARTBEAT", "SHARE_GROUP_HEARTBEAT")
+MEMBERSHIP = ("JOIN_GROUP", "SYNC_GROUP", "HEARTBEAT", "LEAVE_GROUP", *HEARTBEATS)
 MEMBER_ID_REQUIRED = 79
 # The reasons in "Preparing to rebalance", with the member's id.
 CLASSIC_REASONS = {
@@ -40,42 +41,44 @@ class Rebalance:
     reached: bool = False
 
 
+def rebalances_of(name: str, logs: Logs, session: float) -> list[Rebalance]:
+    has_epochs = any(heartbeat.body["groupId"] == name for heartbeat in logs.of(*HEARTBEATS))
+    group = ModernGroup(name, logs, session) if has_epochs else ClassicGroup(name, logs, session)
+    group.read()
+    return list(group.rebalances.values())
+
+
 class Group:
     def __init__(self, name: str, logs: Logs, session: float) -> None:
         self.name = name
         self.session = session
         self.requests = [request for request in logs.requests if request.body.get("groupId") == name]
+        self.growth = [request for request in logs.of("CREATE_PARTITIONS") if request.body["topics"][0]["name"] == name]
         self.lines = [line for line in logs.lines if re.search(rf"\b(group|Group|GroupId) {name}[] ]", line.text)]
+        self.rebalances: dict[int, Rebalance] = {}
 
     def of(self, *apis: str) -> list[Request]:
         return [request for request in self.requests if request.api in apis]
 
-    def rebalances(self) -> list[Rebalance]:
-        return self.epochs() if self.of(*HEARTBEATS) else self.generations()
-
     def begin(self, generation: int, cause: str, member: str | None, line: Line) -> Rebalance:
         """Returns a rebalance that ends at once, as it does if no member is left."""
         logged = line.time + MILLISECOND
-        own = [request for request in self.requests if request.sent < logged and member in members_in(request)]
-        client = own[-1].client if own else None
+        earlier = [request for request in self.of(*MEMBERSHIP) if request.sent < logged]
+        own = [request for request in earlier if member is None or member in members_in(request)]
+        pending = [request for request in earlier if request.answered > line.time]
+        causes = [Cause(cause, own[-1].client if member else None)]
         if cause == TIMED_OUT:
-            # The timer was set no earlier than this. A late heartbeat may still have been on its way.
-            alive = [request for request in own if request.answered < logged and request.succeeded()]
-            last = [request for request in alive if request.api != "OFFSET_COMMIT" and request.api != "OFFSET_FETCH"][-1]
-            start = Range(min(last.sent + self.session, line.time), logged)
-            return Rebalance(self.name, generation, [Cause(cause, client)], start, start)
-        changes = self.of("JOIN_GROUP", "LEAVE_GROUP", *HEARTBEATS)
-        pending = [request for request in changes if request.sent < logged and request.logged > line.time]
-        causing = [request for request in pending if member is None or member in members_in(request)]
-        if not causing:
-            raise LabError(f"no request explains this line of the coordinator: {line.text}")
-        earliest = causing[0].sent
-        if cause == JOINED:
+            last = [request for request in own if request not in pending and request.succeeded()][-1]
+            earliest = min(last.sent + self.session, line.time)
+        elif cause == JOINED:
             # A classic member begins to join by asking for its id.
-            earliest = min(earliest, own[0].sent)
-        causes = [Cause(cause, client)]
+            earliest = own[0].sent
+        else:
+            earliest = min((request.sent for request in own if request in pending), default=own[-1].sent)
+        if cause == TOPIC_CHANGED and self.growth and self.growth[0].sent < logged:
+            earliest = min(earliest, self.growth.pop(0).sent)
         for request in pending:
-            if request not in causing and (rival := self.change_in(request)):
+            if request.client != causes[0].client and (rival := self.change_in(request)):
                 causes.append(Cause(rival, request.client))
                 earliest = min(earliest, request.sent)
         start = Range(earliest, logged)
@@ -87,24 +90,25 @@ class Group:
             return {0: JOINED, -1: LEFT}.get(request.body["memberEpoch"])
         if request.api == "LEAVE_GROUP":
             return LEFT
-        if request.response["errorCode"] == MEMBER_ID_REQUIRED:
+        if request.api != "JOIN_GROUP" or request.response["errorCode"] == MEMBER_ID_REQUIRED:
             return None
         earlier = [sync for sync in self.of("SYNC_GROUP") if sync.sent < request.sent]
         return REJOINED if any(sync.member() == request.member() for sync in earlier) else JOINED
 
-    def generations(self) -> list[Rebalance]:
-        found: dict[int, Rebalance] = {}
+
+class ClassicGroup(Group):
+    def read(self) -> None:
         for line in self.lines:
             if match := re.search(r"Preparing to rebalance .* old generation (\d+) \(reason: (.*)", line.text):
                 generation = int(match[1]) + 1
                 cause, member = classic_cause(match[2])
-                found.setdefault(generation, self.begin(generation, cause, member, line))
+                self.rebalances.setdefault(generation, self.begin(generation, cause, member, line))
             elif match := re.search(r"Stabilized .* generation (\d+) with (\d+) members", line.text):
-                found[int(match[1])].members = int(match[2])
-                self.end_generation(found[int(match[1])], line)
-        return list(found.values())
+                rebalance = self.rebalances[int(match[1])]
+                rebalance.members = int(match[2])
+                self.end(rebalance, line)
 
-    def end_generation(self, rebalance: Rebalance, stabilized: Line) -> None:
+    def end(self, rebalance: Rebalance, stabilized: Line) -> None:
         joins = [join for join in self.of("JOIN_GROUP") if join.response["generationId"] == rebalance.generation]
         # A static member that restarts gets the same generation, but later.
         members = {join.member() for join in joins if join.succeeded() and join.sent < stabilized.time + MILLISECOND}
@@ -118,76 +122,80 @@ class Group:
         latest = max((sync.logged for sync in syncs.values()), default=math.inf)
         rebalance.end = Range(max([stabilized.time, *accepted]), latest)
 
-    def epochs(self) -> list[Rebalance]:
-        found: list[Rebalance] = []
-        members: set[str] = set()
+
+class ModernGroup(Group):
+    """A KIP-848 or share group."""
+
+    def __init__(self, name: str, logs: Logs, session: float) -> None:
+        super().__init__(name, logs, session)
+        self.heartbeats = self.of(*HEARTBEATS)
+        # A static member keeps its identity when it restarts with another id.
+        self.identities: dict[str, str] = {}
+        for beat in self.heartbeats:
+            self.identities.setdefault(beat.member(), beat.body.get("instanceId") or beat.member())
+        self.members: set[str] = set()
         # For each epoch, the members that don't have their whole assignment yet.
-        waiting: dict[int, set[str]] = {}
-        for line, event, member, epoch in self.epoch_events():
-            if event == "assigned":
-                heartbeats = [beat for beat in self.of(*HEARTBEATS) if beat.member() == member]
-                done = next((beat.logged for beat in heartbeats if beat.logged > line.time), math.inf)
-            else:
-                rebalance = self.begin(epoch, event, member, line)
-                # After a failed write, the coordinator uses the epoch again.
-                found = [earlier for earlier in found if earlier.generation < epoch] + [rebalance]
-                if member:
-                    members ^= {self.identity(member)}
-                rebalance.members = len(members)
-                waiting[epoch] = set(members)
-                done = rebalance.start.high
-            if member is None or event == JOINED:
-                continue
-            for rebalance in found:
-                if rebalance.generation <= epoch and self.identity(member) in waiting[rebalance.generation]:
-                    waiting[rebalance.generation].remove(self.identity(member))
-                    self.add_assignment(rebalance, member, done)
-        for rebalance in found:
-            if waiting[rebalance.generation]:
-                rebalance.end = Range(rebalance.end.low, math.inf)
-        return found
+        self.waiting: dict[int, set[str]] = {}
 
-    def add_assignment(self, rebalance: Rebalance, member: str, done: float) -> None:
-        """Extends the end by that of a member, which has this or a later assignment by `done`, or is gone."""
-        earliest = rebalance.end.low
-        epoch, owned = None, set[tuple[str, int]]()
-        for beat in self.of(*HEARTBEATS):
-            if self.identity(beat.member()) != self.identity(member) or beat.sent > done or not beat.succeeded():
-                continue
-            assigned = partitions_in(beat) if beat.response["assignment"] else owned
-            if beat.response["memberEpoch"] == rebalance.generation and (epoch != rebalance.generation or assigned - owned):
-                rebalance.reached = True
-                earliest = max(earliest, beat.sent)
-            epoch, owned = beat.response["memberEpoch"], assigned
-        rebalance.end = Range(earliest, max(done, rebalance.end.high))
-
-    def identity(self, member: str) -> str:
-        """A static member stays the same when it restarts with another id."""
-        first = next((beat for beat in self.requests if beat.api in HEARTBEATS and beat.member() == member), None)
-        return str(first and first.body.get("instanceId") or member)
-
-    def epoch_events(self) -> Iterator[tuple[Line, str, str | None, int]]:
-        """Yields each cause with its member and new epoch, and `assigned` when a member has all of an epoch."""
-        is_share = bool(self.of("SHARE_GROUP_HEARTBEAT"))
-        epoch = 0
+    def read(self) -> None:
+        is_share = self.heartbeats[0].api == "SHARE_GROUP_HEARTBEAT"
+        # The line that names a cause precedes that of its epoch. A changed topic has none.
         cause, member = TOPIC_CHANGED, None
         for line in self.lines:
-            is_bump = False
+            epoch = None
             if match := re.search(r"ember (\S+) (?:with instance id \S+ )?(joins|left|fenced from) the", line.text):
+                # A member that repeats its first heartbeat is logged again.
+                if match[2] == "joins" and self.identities[match[1]] in self.members:
+                    continue
                 cause = {"joins": JOINED, "left": LEFT, "fenced from": TIMED_OUT}[match[2]]
                 member = match[1]
-                # A share group doesn't log the epoch after a member is gone.
+                # A share group doesn't log its epoch after a member is gone.
                 if is_share and cause != JOINED:
-                    is_bump = True
-                    epoch += 1
+                    epoch = max(self.rebalances) + 1
             elif match := re.search(r"Bumped group epoch to (\d+)", line.text):
-                is_bump = True
                 epoch = int(match[1])
             elif match := re.search(r"Member (\S+) new assignment state: epoch=(\d+), .*state=STABLE", line.text):
-                yield line, "assigned", match[1], int(match[2])
-            if is_bump:
-                yield line, cause, member, epoch
+                later = (beat for beat in self.heartbeats if beat.member() == match[1] and beat.answered > line.time)
+                self.finish(self.identities[match[1]], int(match[2]), next((beat.logged for beat in later), math.inf))
+            if epoch:
+                self.bump(self.begin(epoch, cause, member, line), member)
                 cause, member = TOPIC_CHANGED, None
+        for epoch, rebalance in self.rebalances.items():
+            if self.waiting[epoch]:
+                rebalance.end = Range(rebalance.end.low, math.inf)
+
+    def bump(self, rebalance: Rebalance, member: str | None) -> None:
+        if member and rebalance.causes[0].name == JOINED:
+            self.members.add(self.identities[member])
+        elif member:
+            self.members.discard(self.identities[member])
+            self.finish(self.identities[member], rebalance.generation, rebalance.start.high)
+        rebalance.members = len(self.members)
+        self.rebalances[rebalance.generation] = rebalance
+        self.waiting[rebalance.generation] = set(self.members)
+
+    def finish(self, identity: str, epoch: int, time: float) -> None:
+        """Notes that all epochs up to this one no longer wait for a member: it has its assignment, or is gone."""
+        own = [beat for beat in self.heartbeats if self.identities[beat.member()] == identity and beat.sent < time]
+        for number, rebalance in self.rebalances.items():
+            if number > epoch or identity not in self.waiting[number]:
+                continue
+            self.waiting[number].remove(identity)
+            steps = [beat.sent for beat in progress(own) if beat.response["memberEpoch"] == number]
+            rebalance.reached |= bool(steps)
+            rebalance.end = Range(max([rebalance.end.low, *steps]), max(rebalance.end.high, time))
+
+
+def progress(heartbeats: list[Request]) -> Iterator[Request]:
+    """Yields the heartbeats of a member that moved it to another epoch, or gave it more partitions."""
+    epoch = None
+    owned: set[tuple[str, int]] = set()
+    for heartbeat in filter(Request.succeeded, heartbeats):
+        assigned = partitions_in(heartbeat) if heartbeat.response["assignment"] else owned
+        if heartbeat.response["memberEpoch"] != epoch or assigned - owned:
+            yield heartbeat
+        epoch = heartbeat.response["memberEpoch"]
+        owned = assigned
 
 
 def classic_cause(reason: str) -> tuple[str, str]:

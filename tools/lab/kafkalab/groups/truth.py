@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from ..system import LabError
 from .logs import MILLISECOND, Batch, Logs, Range, Request
-from .rebalances import Cause, Group, Rebalance
+from .rebalances import Cause, Rebalance, rebalances_of
 
 # Only the delays of slower requests are kept, and those of throttled ones.
 SLOW_MS = 20
@@ -65,7 +65,7 @@ class Truth:
         commits = committed_offsets(logs)
         return Truth(
             logs.topics,
-            [rebalance for name in names for rebalance in Group(name, logs, session).rebalances()],
+            [rebalance for name in names for rebalance in rebalances_of(name, logs, session)],
             list(transactions(logs)),
             final_lag((work / "described.txt").read_text(), ends, commits),
             ends,
@@ -105,11 +105,6 @@ def as_json(value: Any) -> Any:
     return value
 
 
-def marker_span(logs: Logs, marker: Batch) -> Range:
-    """A marker gets its timestamp before it is appended, and the log doesn't say when that was done."""
-    return Range(marker.time, marker.time + 1)
-
-
 def log_ends(logs: Logs) -> dict[str, list[Change]]:
     written: dict[str, dict[int, Range]] = collections.defaultdict(dict)
     for produce in logs.of("PRODUCE"):
@@ -117,7 +112,7 @@ def log_ends(logs: Logs) -> dict[str, list[Change]]:
             written[partition].setdefault(offset, produce.span())
     return {
         partition: [
-            Change(*(marker_span(logs, batch) if batch.is_marker() else spans[batch.offset]), batch.end)
+            Change(*(logs.marker_span(partition, batch) if batch.is_marker() else spans[batch.offset]), batch.end)
             for batch in logs.batches[partition]
         ]
         for partition, spans in written.items()
@@ -184,15 +179,16 @@ def first_transaction(logs: Logs, name: str, writes: list[Request]) -> Transacti
     start = Range(writes[0].sent, accepted.logged)
     partition, offset = next(logs.appended(accepted))
     producer = next(batch.producer for batch in logs.batches[partition] if batch.offset == offset)
-    markers = []
-    for batches in logs.batches.values():
-        own = [batch for batch in batches if batch.producer == producer and batch.is_marker()]
-        markers += [batch for batch in own if batch.time > accepted.answered][:1]
+    markers: dict[str, Batch] = {}
+    for partition, batches in logs.batches.items():
+        for batch in batches:
+            if batch.producer == producer and batch.is_marker() and batch.time > accepted.answered:
+                markers.setdefault(partition, batch)
     if not markers:
         return Transaction(name, producer, accepted.client, start, Range(math.inf, math.inf), "open", None)
-    first = min(marker.time for marker in markers)
-    last = max(marker.time for marker in markers) + MILLISECOND
-    outcome = "committed" if markers[0].commits() else "aborted"
+    first = min(marker.time for marker in markers.values())
+    last = max(logs.marker_span(partition, marker).high for partition, marker in markers.items())
+    outcome = "committed" if all(marker.commits() for marker in markers.values()) else "aborted"
     for request in logs.of("END_TXN", "INIT_PRODUCER_ID"):
         if transactional_id(request) == name and accepted.sent < request.sent < first + MILLISECOND:
             ended_by = "producer" if request.api == "END_TXN" else "successor"
@@ -206,20 +202,22 @@ def first_transaction(logs: Logs, name: str, writes: list[Request]) -> Transacti
 
 def delays(logs: Logs) -> Iterator[Delay]:
     """Yields how long each request took without the waits that were intended."""
-    # When each connection's previous response was sent, and its throttle was over.
-    free: dict[tuple[str, str], float] = {}
+    # When each connection could go on after its previous response and throttle.
+    free: dict[tuple[str, str], Range] = {}
     for request in logs.requests:
-        entry, connection = request.entry, (request.source, request.broker)
-        most = 1000 * (request.answered - max(request.sent, free.get(connection, 0)))
-        least = entry["requestQueueTimeMs"] + entry["localTimeMs"] if request.api == "PRODUCE" else 0
-        # Whether a capture can tell work from waiting depends on what else it shows, so both are allowed.
-        if request.api in ("FETCH", "SHARE_FETCH") and entry["remoteTimeMs"] >= request.body["maxWaitMs"]:
-            most -= request.body["maxWaitMs"]
-        elif request.api in ("FETCH", "SHARE_FETCH", "JOIN_GROUP", "SYNC_GROUP"):
-            most -= entry["remoteTimeMs"]
+        entry = request.entry
+        connection = (request.source, request.broker)
+        since = free.get(connection, Range(0, 0))
+        least = 0.0
+        if request.api == "PRODUCE":
+            work = entry["requestQueueTimeMs"] + entry["localTimeMs"]
+            least = min(work, 1000 * (request.answered - max(request.sent, since.high)))
+        most = 1000 * (request.answered - max(request.sent, since.low))
+        if request.api in ("FETCH", "SHARE_FETCH", "JOIN_GROUP", "SYNC_GROUP"):
+            most -= min(entry["remoteTimeMs"], request.body.get("maxWaitMs", math.inf))
+        # A throttle begins when the response is queued, shortly before it is sent.
         throttle = entry["throttleTimeMs"]
-        # The broker begins the throttle shortly before it sends the response.
-        began = request.answered - (entry["responseQueueTimeMs"] + entry["sendTimeMs"]) / 1000
-        free[connection] = max(request.answered, began + throttle / 1000)
+        remaining = max(throttle - entry["responseQueueTimeMs"] - entry["sendTimeMs"], 0)
+        free[connection] = Range(request.answered + remaining / 1000, request.answered + throttle / 1000)
         host = request.source.partition(":")[0]
         yield Delay(request.broker, host, request.api, request.sent, request.answered, least, most, throttle)
