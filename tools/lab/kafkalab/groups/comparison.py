@@ -177,11 +177,13 @@ class Comparison:
                     "committed": self.gain(self.truth.commits, partitions),
                     "group_lag": self.lag(partitions),
                 }.items():
-                    if true is None or (row is topic and key != "written"):
-                        continue
-                    total = row["totals"][key] or {"offsets": None, "is_exact": True}
-                    bound = None if total["is_exact"] else total.get("bound") or total.get("offsets_bound") or AT_LEAST
-                    self.number(f"describe {key}", ", ".join(partitions), total["offsets"], bound, true)
+                    if true is not None and (row is not topic or key == "written"):
+                        self.total(f"describe {key}", ", ".join(partitions), row["totals"][key] or {}, true)
+
+    def total(self, kind: str, subject: str, total: Row, true: Range) -> None:
+        self.number(kind, subject, total.get("offsets"), None if total.get("is_exact") else AT_LEAST, true)
+        if "at_most" in total:
+            self.number(kind, subject, total["at_most"], AT_MOST, true)
 
     def transactions(self) -> None:
         matched = []
