@@ -1,5 +1,6 @@
 """The rebalances of a group, from the coordinator's log and the request log."""
 
+import itertools
 import math
 import re
 from collections.abc import Iterator
@@ -45,7 +46,17 @@ def rebalances_of(name: str, logs: Logs, session: float) -> list[Rebalance]:
     has_epochs = any(heartbeat.body["groupId"] == name for heartbeat in logs.of(*HEARTBEATS))
     group = ModernGroup(name, logs, session) if has_epochs else ClassicGroup(name, logs, session)
     group.read()
-    return list(group.rebalances.values())
+    rebalances = list(group.rebalances.values())
+    include_skipped(rebalances)
+    return rebalances
+
+
+def include_skipped(rebalances: list[Rebalance]) -> None:
+    """One assignment can follow several epochs. Its members have waited since the first of them."""
+    for skipped, rebalance in itertools.pairwise(rebalances):
+        if skipped.members and not skipped.reached and skipped.generation + 1 == rebalance.generation:
+            rebalance.causes = skipped.causes
+            rebalance.start = skipped.start
 
 
 class Group:
