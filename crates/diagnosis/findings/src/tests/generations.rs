@@ -60,6 +60,8 @@ impl Member {
         if let Some(partitions) = partitions {
             response.push(("assignment.topicPartitions[0].topicId", Datum::Uuid([7; 16])));
             response.extend(paths.iter().zip(partitions).map(|(path, partition)| (path.as_str(), int(*partition))));
+        } else {
+            response.push(("assignment", Datum::Struct(None)));
         }
         it.exchange(self.link, ApiKey::CONSUMER_GROUP_HEARTBEAT, 1, &request, &response);
     }
