@@ -272,3 +272,55 @@ fn small_batches_without_compression_are_no_setting_of_franz_go() {
     let settings = &find(&description["clients"], "client_id", "promo")["settings"];
     assert!(settings.get("acks").is_some() && settings.get("compression.type").is_none(), "{settings}");
 }
+
+fn totals_of_first_consumer(name: &str) -> Value {
+    json(name)["flows"]["topics"][0]["consumers"][0]["totals"].clone()
+}
+
+#[test]
+fn a_partition_that_went_to_an_unseen_member_has_an_upper_bound() {
+    let group = &statistics("group", "partition-moved-away")[0];
+    assert_eq!([&group["lag"], &group["lag_bound"]], [&json!(0), &json!("at least")]);
+    let partitions = statistics("partition", "partition-moved-away");
+    assert_eq!([&partitions[0]["group_lag"], &partitions[0]["group_lag_bound"]], [&json!(0), &Value::Null]);
+    assert_eq!([&partitions[5]["group_lag"], &partitions[5]["group_lag_bound"]], [&json!(14), &json!("at most")]);
+    assert_eq!(totals_of_first_consumer("partition-moved-away")["lag"]["offsets"].as_u64().unwrap_or(0), 0);
+}
+
+#[test]
+fn a_group_that_has_moved_or_was_deleted_has_no_lag() {
+    for name in ["coordinator-moved-away", "group-deleted"] {
+        assert_eq!(statistics("group", name)[0]["lag"], Value::Null, "{name}");
+        assert_eq!(totals_of_first_consumer(name)["group_lag"], Value::Null, "{name}");
+        assert_eq!(find(&statistics("member", name), "host", "127.0.0.1")["lag"], Value::Null, "{name}");
+    }
+}
+
+#[test]
+fn only_the_first_member_began_without_offsets() {
+    for (client, is_first) in [("rsback-1", true), ("rsback-2", false)] {
+        let description = crate::words_for(&["describe", "--client", client], "later-member");
+        assert_eq!(description.contains("began without committed offsets, in all 27 offsets"), is_first, "{client}");
+    }
+}
+
+#[test]
+fn records_behind_an_open_transaction_are_not_newly_written() {
+    let written = &totals_of_first_consumer("behind-open-transaction")["written"];
+    assert!(written["is_exact"] == false && (1..=10).contains(&written["offsets"].as_u64().unwrap()), "{written}");
+}
+
+#[test]
+fn the_first_commit_of_a_running_consumer_is_a_step_of_unknown_length() {
+    assert_eq!(
+        totals_of_first_consumer("commits-behind-fetches")["committed"],
+        json!({"offsets": 80, "is_exact": false})
+    );
+}
+
+#[test]
+fn a_transaction_that_timed_out_lasts_until_its_marker() {
+    let aborted = &statistics("transaction", "transaction-timed-out")[1];
+    assert!((66_000.0..66_100.0).contains(&aborted["duration_ms"].as_f64().unwrap()), "{aborted}");
+    assert_eq!(aborted["duration_ms_bound"], Value::Null);
+}

@@ -45,7 +45,7 @@ fn the_first_screen_shows_where_records_stop() {
             "earlier-session",
             "! rideTimes ride-job 1 seen 145 none captured ! ridetimes 1 seen group ride-board gets no records",
         ),
-        ("prefetching", "! auctions auction-feed 4 seen 336 group compute 336 157 267 lag grew"),
+        ("prefetching", "! auctions auction-feed 4 seen 336 group compute 336 ≥ 157 267 lag grew"),
         ("large-record", "! \"relay-0\" left its group while its commit for jobs[0] was still at offset 2"),
         ("large-record", "group relay 854 disconnected 20.4 s before the end"),
         ("offline-destination", "! 3 partitions are being moved to broker 4, which is not listed"),

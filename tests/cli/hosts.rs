@@ -100,7 +100,11 @@ fn packets_of(host: u8, capture: &[u8]) -> Vec<u8> {
 /// The figures of a part that contradict those of the whole.
 fn contradictions(subject: &str, part: &Value, whole: &Value) -> Vec<String> {
     let exceeds = |key: &&str| part[*key].as_u64() > whole[*key].as_u64();
-    let differs = |key: &&str| !part[*key].is_null() && part[*key] != whole[*key];
+    let differs = |key: &&str| match part[format!("{key}_bound")].as_str() {
+        Some("at least") => exceeds(key),
+        Some(_) => part[*key].as_u64() < whole[*key].as_u64(),
+        None => !part[*key].is_null() && part[*key] != whole[*key],
+    };
     let wrong = COUNTS.into_iter().filter(exceeds).chain(VERDICTS.into_iter().filter(differs));
     wrong.map(|key| format!("{subject}: {key} is {}, but {} from all hosts", part[key], whole[key])).collect()
 }

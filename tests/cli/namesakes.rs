@@ -69,8 +69,9 @@ fn programs_get_a_flag_and_the_plain_name() {
     assert_eq!(column(&json_for(&["stats"], "recreated.pcap.gz")["topics"], "deleted"), json!([false, true]));
 
     let csv = output_for(&["stats", "--by", "partition", "--format", "csv"], "recreated.pcap.gz");
+    // The bounds of the three lags follow the flag.
     let ends: Vec<_> =
-        csv.lines().map(|line| [line.split(',').next().unwrap(), line.rsplit(',').next().unwrap()]).collect();
+        csv.lines().map(|line| [line.split(',').next().unwrap(), line.rsplit(',').nth(3).unwrap()]).collect();
     assert_eq!(ends, [["topic", "deleted"], ["orders", "true"], ["orders", "false"]]);
 
     let partitions = &json_for(&["describe"], "recreated.pcap.gz")["partitions"];

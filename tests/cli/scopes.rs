@@ -70,7 +70,7 @@ fn a_restart_takes_one_sentence_unless_all_is_asked_for() {
     for routine in ["connected to", "ISR shrank", "replicates from"] {
         assert!(!text.contains(routine) && all.contains(routine), "{routine}: {text}\n{all}");
     }
-    assert!(text.contains("228 group billing 228 228") && text.contains(" lag 0 when last seen "), "{text}");
+    assert!(text.contains("228 group billing 228 228") && text.contains(" lag 0 latency "), "{text}");
 }
 
 #[test]

@@ -424,7 +424,7 @@ fn counts_all_members_of_a_large_request() {
     fs::write(&path, &capture.bytes).unwrap();
     for jobs in ["1", "2"] {
         let text = stdout(&["-q", "stats", "--by", "group", "--format", "csv", "-j", jobs, path.to_str().unwrap()]);
-        assert_eq!(text.lines().nth(1), Some("g,classic,50000,,0,,,,"));
+        assert_eq!(text.lines().nth(1), Some("g,classic,50000,,0,,,,,"));
     }
 }
 

@@ -16,6 +16,7 @@ mod form;
 mod framing;
 mod instances;
 mod invariants;
+mod lags;
 mod leaders;
 mod members;
 mod mistakes;
@@ -33,6 +34,7 @@ mod situations;
 mod stale_connections;
 mod texts;
 mod timing;
+mod transactions;
 mod violations;
 mod window;
 

@@ -70,8 +70,9 @@ fn reader(facts: &Facts<'_>, reader: &Reader<'_>) -> Value {
         "fetched_again": again.as_ref().map(Again::total),
         "fetched_again_by_cause": again.map(|again| again.causes().into_iter().collect::<Value>()),
         "skipped": reader.skipped,
-        "committed": reader.committed.map(|committed| committed.offset.get()),
-        "lag": reader.lag,
+        "committed": reader.committed.filter(|committed| !committed.is_deleted).map(|committed| committed.offset.get()),
+        "lag": super::lag::offsets(reader.lag),
+        "lag_bound": super::lag::bound(reader.lag),
         "has_gap": reader.gap.is_some(),
     });
     with_known_counts(&facts.models.coverage, object)

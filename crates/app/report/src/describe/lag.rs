@@ -1,5 +1,6 @@
 //! The lag and the fetch lag of a reader in words. Tables and sections take it from the same [`Progress`], so they agree.
 
+use kafkascope_base::measured::Measured;
 use kafkascope_base::units::amount;
 use kafkascope_models::observation::{Instance, Place};
 use kafkascope_models::scene::{Flow, NOTABLE, Outflow, Progress, Stage, TotalLag, Trend, needs_fetch_lag};
@@ -22,18 +23,17 @@ pub(super) fn clauses(partitions: &[&Progress<'_>]) -> Vec<String> {
     [Stage::Committed, Stage::Fetched].into_iter().filter_map(clause).collect()
 }
 
-/// `3`, `at least 3`, or `3 in 1 partition and unknown in 2`. `None` if it isn't known in any, or adds nothing. Unless the
+/// `3`, `at least 3`, `at most 3`, or `3 in 1 partition and unknown in 2`. `None` if it isn't known in any, or adds nothing. Unless the
 /// partitions `are_all` of a reader's, it may be unknown in more.
 pub(super) fn text(partitions: &[&Progress<'_>], stage: Stage, are_all: bool) -> Option<String> {
     if stage == Stage::Fetched && !needs_fetch_lag(partitions) {
         return None;
     }
     let known: Vec<_> = partitions.iter().copied().filter(|progress| progress.lag_at(stage).is_some()).collect();
-    let sum = known.iter().filter_map(|progress| progress.lag_at(stage)).reduce(u64::saturating_add)?;
-    let figure = match TotalLag::of(&known, |_| stage).offsets {
-        Some(total) if total.is_exact() => number(sum),
-        Some(_) => format!("at least {}", number(sum)),
-        None => "0 when last seen".to_owned(),
+    let figure = match TotalLag::of(&known, |_| stage) {
+        TotalLag { offsets: Some(total), .. } => total.map(number).to_string(),
+        TotalLag { was_zero: true, .. } => "0 when last seen".to_owned(),
+        _ => return None,
     };
     let bound = if are_all { "" } else { "at least " };
     let text = match partitions.len() - known.len() {
@@ -57,6 +57,16 @@ fn trend(partitions: &[&Progress<'_>]) -> Option<(Stage, Trend)> {
         }
     }
     None
+}
+
+/// What JSON has under the key of a lag.
+pub(super) fn offsets(lag: Option<Measured<u64>>) -> Option<u64> {
+    Some(lag?.value)
+}
+
+/// What JSON has under that key with `_bound`: `at least`, `at most` or null.
+pub(super) fn bound(lag: Option<Measured<u64>>) -> Option<&'static str> {
+    lag?.bound.words()
 }
 
 pub(super) fn trend_json(partitions: &[&Progress<'_>]) -> Option<Value> {

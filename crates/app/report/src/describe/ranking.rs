@@ -54,7 +54,9 @@ impl State {
         let partitions = Vec::from_iter(&reader.partitions);
         if facts.marks.has_reader(flow.topic, reader) {
             Self::Marked
-        } else if lag::gets_nothing(facts, reader) && partitions.iter().any(|progress| progress.lag > Some(0)) {
+        } else if lag::gets_nothing(facts, reader)
+            && partitions.iter().any(|progress| lag::offsets(progress.lag()) > Some(0))
+        {
             Self::Uneven
         } else {
             Self::of_progress(&partitions)
@@ -70,7 +72,7 @@ impl State {
             Self::Uneven
         } else if !partitions.iter().any(has_moved) {
             Self::Idle
-        } else if partitions.iter().any(|progress| progress.lag.is_some()) {
+        } else if partitions.iter().any(|progress| progress.lag().is_some()) {
             Self::KeepsUp
         } else {
             Self::Read

@@ -3,7 +3,7 @@
 use kafkascope_base::units::{self, amount};
 use kafkascope_models::model::{Committed, Fate, Fates};
 use kafkascope_models::observation::Instance;
-use kafkascope_models::scene::{Again, Gap, Origin, Reader, Share, Written};
+use kafkascope_models::scene::{Again, Beginning, Gap, Origin, Reader, Share, Written};
 
 use super::facts::Facts;
 use crate::wording::{counted, joined, number};
@@ -113,6 +113,11 @@ impl Read {
 
     /// Adds what one client of a reader has read from its partition.
     pub(super) fn add_share(&mut self, reader: &Reader<'_>, client: Instance) {
+        if let Some(beginning) = reader.began
+            && beginning.client == client
+        {
+            self.add_beginning(beginning);
+        }
         let Some(share) = reader.shares.get(&client) else {
             return self.add_partition(reader, reader.fetched, reader.aborted);
         };
@@ -134,13 +139,14 @@ impl Read {
         self.gap = self.gap.into_iter().chain(reader.gap).min();
         self.partitions += 1;
         self.partitions_with_fetches += u64::from(reader.fetched.is_some());
-        if let Some(beginning) = reader.began {
-            let earlier = match beginning.origin {
-                Origin::Committed => &mut self.before_commits,
-                Origin::Reset => &mut self.before_resets,
-            };
-            *earlier = earlier.saturating_add(beginning.earlier_offsets);
-        }
+    }
+
+    fn add_beginning(&mut self, beginning: Beginning) {
+        let earlier = match beginning.origin {
+            Origin::Committed => &mut self.before_commits,
+            Origin::Reset => &mut self.before_resets,
+        };
+        *earlier = earlier.saturating_add(beginning.earlier_offsets);
     }
 
     fn add_detours(&mut self, share: &Share) {

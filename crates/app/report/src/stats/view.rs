@@ -47,10 +47,9 @@ impl StatsView {
     pub fn needs(self) -> Needs {
         let none = Needs::default();
         match self {
-            Self::Overview => Needs { groups: true, partitions: true, connections: true, ..none },
-            Self::Table(StatsTable::Group) => Needs { groups: true, partitions: true, ..none },
+            Self::Overview | Self::Table(StatsTable::Group) => Needs::LAG,
             Self::Table(StatsTable::Topic) => Needs { partitions: true, ..none },
-            Self::Table(StatsTable::Partition) => Needs { partitions: true, leaders: true, batches: true, ..none },
+            Self::Table(StatsTable::Partition) => Needs { batches: true, ..Needs::LAG },
             Self::Table(StatsTable::Rebalance) => Needs { groups: true, ..none },
             Self::Table(StatsTable::Connection | StatsTable::Broker | StatsTable::Client) => {
                 Needs { connections: true, ..none }

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use kafkascope_base::measured::Measured;
 use kafkascope_models::model::{Fate, Offset};
 use kafkascope_models::scene::Connectivity;
 use kafkascope_models::scene::{Account, Description, Reader};
@@ -120,7 +121,10 @@ fn a_reader_that_commits_the_same_offset_has_not_advanced() {
         fetch(&mut scenario, first..first + 30, first + 30);
         commit(&mut scenario, 100);
     }
-    assert_eq!(reader(&scenario, |reader| (reader.committed_offsets, reader.lag)), (Some(0), Some(60)));
+    assert_eq!(
+        reader(&scenario, |reader| (reader.committed_offsets, reader.lag)),
+        (Some(0), Some(Measured::exact(60)))
+    );
 }
 
 #[test]
@@ -164,7 +168,10 @@ fn records_above_a_held_watermark_are_not_available() {
             }
             commit(&mut scenario, 10);
         }
-        assert_eq!(reader(&scenario, |reader| (reader.held_at.map(Offset::get), reader.lag)), (Some(10), Some(0)));
+        assert_eq!(
+            reader(&scenario, |reader| (reader.held_at.map(Offset::get), reader.lag)),
+            (Some(10), Some(Measured::exact(0)))
+        );
         let findings = scenario.findings();
         assert!(summaries(&findings, "unfetched-records").is_empty() && summaries(&findings, "growing-lag").is_empty());
     }

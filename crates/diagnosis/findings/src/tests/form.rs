@@ -11,13 +11,13 @@ fn without_names(text: &str) -> String {
     unquoted.split(' ').map(without_topic).collect::<Vec<_>>().join(" ")
 }
 
-/// Counts the amounts. A number after a noun such as "broker" is a name.
+/// Counts the amounts. A number after a noun such as "broker" is a name, and `1 min 6 s` is one amount.
 fn figures(headline: &str) -> usize {
-    const NUMBERED: [&str; 9] =
-        ["broker", "follower", "controller", "node", "replica", "partition", "kafka", "tls", "voter"];
+    const BEFORE_NO_AMOUNT: [&str; 10] =
+        ["broker", "follower", "controller", "node", "replica", "partition", "kafka", "tls", "voter", "min"];
     let words: Vec<&str> = ["."].into_iter().chain(headline.split(' ')).collect();
     let is_amount = |word: &str| word.trim_end_matches(',').parse::<f64>().is_ok();
-    words.windows(2).filter(|pair| is_amount(pair[1]) && !NUMBERED.contains(&&*pair[0].to_lowercase())).count()
+    words.windows(2).filter(|pair| is_amount(pair[1]) && !BEFORE_NO_AMOUNT.contains(&&*pair[0].to_lowercase())).count()
 }
 
 pub(super) fn flaw_of_headline(headline: &str) -> Option<&'static str> {

@@ -133,7 +133,7 @@ fn the_commit_of_a_hidden_member_counts_for_the_lag() {
     }
     for (filter, lag) in [("client_id=old", Some(5)), ("client_id=nobody", None)] {
         let found = analyze(scenario.capture.clone(), &Decoders::default(), Some(filter), |it| {
-            it.models().partitions.lags().next()?.lag
+            Some(it.models().partitions.lags().next()?.lag?.value)
         });
         assert_eq!(found, lag);
     }

@@ -5,7 +5,7 @@ use std::ops::Range;
 use kafkascope_models::model::Consumers;
 use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_query::codes::{NOT_COORDINATOR, OUT_OF_ORDER_SEQUENCE_NUMBER};
+use kafkascope_query::codes::OUT_OF_ORDER_SEQUENCE_NUMBER;
 
 use super::{Link, Member, Scenario, int, produce, rejected, summaries, text};
 
@@ -121,18 +121,6 @@ fn lag_that_grows_by_less_than_a_second_is_not_reported() {
 }
 
 #[test]
-fn lag_is_unknown_after_the_group_has_moved() {
-    for (error, expected) in [(0, Some(890)), (NOT_COORDINATOR, None)] {
-        let mut scenario = Scenario::new();
-        commit(&mut scenario, 10);
-        MEMBER.heartbeat(&mut scenario, error);
-        scenario.wait(30_000);
-        fetch(&mut scenario, FETCHER, 900..900, 900);
-        assert_eq!(scenario.analyze(|analysis| analysis.models().partitions.lags().next().unwrap().lag), expected);
-    }
-}
-
-#[test]
 fn a_reader_that_has_finished_has_no_lag() {
     for (position, expected) in [(50, 0), (20, 880)] {
         let mut scenario = Scenario::new();
@@ -142,10 +130,8 @@ fn a_reader_that_has_finished_has_no_lag() {
         let lag = scenario.analyze(|analysis| {
             let partitions = &analysis.models().partitions;
             let (place, cursor) = partitions.cursors.all().next().unwrap();
-            let (_, lag) = partitions
-                .slowest_reader(partitions.get(place).unwrap(), &[cursor], Consumers::IncludingFormer)
-                .unwrap();
-            lag
+            let (_, lag) = partitions.slowest_reader(place, &[cursor], Consumers::IncludingFormer).unwrap();
+            lag.value
         });
         assert_eq!(lag, expected);
     }

@@ -127,7 +127,7 @@ impl<'p> Follower<'p> {
     }
 
     /// Adds what was counted under the id of a topic before its name was known to the rest of that topic, and then
-    /// compares how long each partition and its commits were captured.
+    /// finds out which lags are exact.
     pub fn unite_topics(&mut self) {
         self.models.coverage.invalidate_clients();
         let successors = self.models.names.successors();
@@ -136,7 +136,7 @@ impl<'p> Follower<'p> {
             self.models.partitions.unite(united);
             self.models.nodes.unite(united);
         }
-        self.models.partitions.expire_commits(&self.models.coverage);
+        self.models.assess_lags();
     }
 
     /// Adds the state of a connection. It may come before or after the messages of its time.

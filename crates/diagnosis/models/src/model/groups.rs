@@ -2,7 +2,7 @@
 //!
 //! The model follows the messages between members and their coordinator. `coordination` applies each of them to the
 //! current state of a [`Group`] and of a [`Member`], and `history` records what has changed: in a [`GroupHistory`] for
-//! each group, and a [`MemberHistory`] for each client in it. The history is only kept with [`Needs::findings`].
+//! each group, and a [`MemberHistory`] for each client in it. The history is only kept for findings and lags.
 //!
 //! Members outside the capture are only known from the list that the leader of a classic group gets. The model keeps
 //! 65,536 each of groups, members, rebalances and events of members (4,096 for one client), and the histories of 16,384
@@ -157,6 +157,10 @@ impl Groups {
         self.history.memberships.all()
     }
 
+    pub(super) fn membership(&self, group: Symbol, id: Symbol) -> Option<&Membership> {
+        self.history.memberships.get(group, id)
+    }
+
     /// Each `group.instance.id` that was in use.
     pub fn static_ids(&self) -> impl Iterator<Item = &StaticId> {
         self.history.static_ids.rows().filter_map(|(_, id)| id.as_ref())
@@ -236,6 +240,8 @@ impl Groups {
         let news = self.follow_response(name, request, response, needs).unwrap_or_default();
         if needs.findings {
             self.admissions.response(name, request, response);
+        }
+        if needs.has_owners() {
             self.history.record_response(name, request, response);
         }
         if needs.details {
@@ -276,7 +282,7 @@ impl Groups {
         } else {
             return None;
         };
-        let history = needs.findings.then_some(&mut self.history);
+        let history = needs.has_owners().then_some(&mut self.history);
         Some(Step { group, member, request, message, history })
     }
 

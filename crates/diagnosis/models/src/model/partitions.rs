@@ -19,6 +19,7 @@ mod aborted;
 mod blocks;
 mod commits;
 mod cursors;
+mod freshness;
 mod inference;
 mod lag;
 mod landmarks;
@@ -47,7 +48,9 @@ pub use self::blocks::{Block, BlockedReader};
 use self::commits::Commit;
 pub use self::commits::{Commits, Committed, Committer, FirstOffset};
 pub use self::cursors::{Cursor, Cursors};
-pub use self::lag::{Consumers, Lag, PartitionLag};
+pub(crate) use self::freshness::EDGE;
+use self::freshness::Freshness;
+pub use self::lag::{Consumers, Lag, PartitionLag, sum_of_lags};
 pub use self::landmarks::{Contrast, Landmark, Landmarks};
 pub use self::log::{Cut, Log, Truncation};
 pub use self::out_of_range::OutOfRange;
@@ -72,6 +75,8 @@ use crate::observation::{Batch, Field, Instance, Needs, Observation, Place, Row,
 
 /// `acks=all` in a Produce request.
 const ACKS_ALL: i64 = -1;
+const DELETE_GROUPS: ApiKey = ApiKey(42);
+const OFFSET_DELETE: ApiKey = ApiKey(47);
 
 #[derive(Debug, Default)]
 pub struct Partitions {
@@ -88,6 +93,9 @@ pub struct Partitions {
     share_fetches: Table<(Instance, Place), ()>,
     /// The time of the last Fetch request of any client.
     last_fetch: Time,
+    /// The time of the last Fetch response to a follower.
+    last_replication: Time,
+    freshness: Freshness,
     /// When each connection was closed.
     closed_connections: Recent<u64, Time>,
     /// For each connection, when its broker last said that it isn't the coordinator, or closed it.
@@ -149,7 +157,7 @@ impl Partitions {
         self.written.rekey(united_place, |written, later| {
             written.append(&later);
         });
-        self.commits.all.rekey(|(group, place)| (group, united_place(place)), Committed::absorb);
+        self.commits.unite(united_place);
     }
 
     pub(super) fn connection(&mut self, event: &ConnectionEvent) {
@@ -186,7 +194,13 @@ impl Partitions {
             (Some(ApiKey::OFFSET_COMMIT | ApiKey::TXN_OFFSET_COMMIT), Some(request)) => {
                 self.commit_response(request, response, names);
             }
-            (Some(ApiKey::OFFSET_FETCH), _) => self.add_commits(commits::looked_up(request, response), names),
+            (Some(ApiKey::OFFSET_FETCH), _) => self.offset_fetch_response(request, response, names),
+            (Some(DELETE_GROUPS), Some(request)) if response.is_decoded => {
+                self.commits.delete_groups(request, response)
+            }
+            (Some(OFFSET_DELETE), Some(request)) if response.is_decoded => {
+                self.commits.delete_offsets(request, response)
+            }
             _ => {}
         }
     }
@@ -305,6 +319,9 @@ impl Partitions {
     fn fetch_request(&mut self, request: &Observation<'_>) {
         self.last_fetch = request.time;
         let role = Role::of_fetch(request.is_replication);
+        if role == Role::Fetched && request.key == Some(ApiKey::FETCH) {
+            self.cursors.request(request);
+        }
         for (row, place) in request.partitions() {
             self.count_records(request, row, place, role);
             if role == Role::Fetched
@@ -320,6 +337,11 @@ impl Partitions {
         // A consumer with a rack may be fetching from a follower (KIP-392).
         let is_from_leader = request.is_some_and(|request| !request.has(Field::Rack));
         let role = Role::of_fetch(response.is_replication);
+        if role == Role::Replicated {
+            self.last_replication = response.time;
+        } else if response.is_decoded {
+            self.cursors.response(response);
+        }
         for (row, place) in response.partitions() {
             self.count_records(response, row, place, role);
             let Some(partition) = self.partitions.entry(place) else { continue };
@@ -334,10 +356,10 @@ impl Partitions {
             }
             partition.note_server(response, is_from_leader);
             if let Some(watermark) = valid_offset(row, Field::HighWatermark) {
-                partition.report_watermark(watermark, response.time);
+                partition.report_watermark(watermark, response);
             }
             if let Some(stable) = valid_offset(row, Field::LastStableOffset) {
-                partition.report_stable_offset(stable, response.time);
+                partition.report_stable_offset(stable, response);
             }
             if needs.findings {
                 partition.track_end(response.time);
@@ -389,9 +411,9 @@ impl Partitions {
                 Some(Boundary::Latest) => {
                     let Some(partition) = self.partitions.entry(place) else { continue };
                     if gets_stable_offset {
-                        partition.report_stable_offset(offset, response.time);
+                        partition.report_stable_offset(offset, response);
                     } else {
-                        partition.report_watermark(offset, response.time);
+                        partition.report_watermark(offset, response);
                     }
                     if needs.findings {
                         partition.track_end(response.time);
@@ -399,6 +421,22 @@ impl Partitions {
                 }
                 Some(Boundary::Other) | None => {}
             }
+        }
+    }
+
+    fn offset_fetch_response(
+        &mut self,
+        request: Option<&Observation<'_>>,
+        response: &Observation<'_>,
+        names: &Symbols,
+    ) {
+        self.add_commits(commits::looked_up(request, response), names);
+        // Version 0 reads the offsets in ZooKeeper.
+        if let Some(request) = request
+            && request.version > 0
+            && response.is_decoded
+        {
+            self.commits.add_absences(request, response);
         }
     }
 

@@ -271,6 +271,7 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("CreateAclsRequest", "creations.resourceName", Field::Resource),
     ("DeleteAclsRequest", "filters.resourceNameFilter", Field::Resource),
     ("DeleteTopicsRequest", "topicNames[]", Field::Topic),
+    ("DeleteGroupsRequest", "groupsNames[]", Field::Group),
     ("request", "validateOnly", Field::ValidateOnly),
     ("FetchRequest", "replicaId", Field::Sender),
     ("FetchRequest", "replicaState.replicaId", Field::Sender),
@@ -344,6 +345,14 @@ impl Needs {
         details: false,
     };
 
+    /// All that it takes to tell whether a lag is exact.
+    pub const LAG: Self = Self { resends: false, findings: false, ..Self::FINDINGS };
+
+    /// Whether the history of groups is kept, which says who would commit a partition next.
+    pub(crate) fn has_owners(self) -> bool {
+        self.findings || self.groups && self.partitions
+    }
+
     /// Whether it is worth reading ahead for the cluster of a server. The history of records, which needs `resends` without
     /// `groups`, is printed while the capture is read.
     pub(super) fn looks_for_clusters(self) -> bool {
@@ -357,10 +366,9 @@ impl Needs {
             Field::Host | Field::Port | Field::NodeId => self.connections || self.leaders,
             Field::Topics => self.leaders,
             Field::AbortedProducer | Field::AbortedFrom => self.batches,
+            Field::AssignedTopic | Field::AssignedPartition | Field::Forgotten => self.has_owners(),
             Field::ApiKey
             | Field::MaxVersion
-            | Field::AssignedTopic
-            | Field::AssignedPartition
             | Field::AddedPartition
             | Field::Sender
             | Field::Controller
@@ -373,7 +381,6 @@ impl Needs {
             | Field::Retention
             | Field::CommitTimestamp
             | Field::NamedTopic
-            | Field::Forgotten
             | Field::Rack
             | Field::SessionId
             | Field::Status

@@ -25,7 +25,7 @@ pub use self::flow::Flow;
 pub use self::idle::IdleMember;
 pub use self::inflow::{Growth, Inflow};
 pub use self::motion::{Motion, NOTABLE};
-pub use self::outflow::{KnownLag, Outflow, commit_rate};
+pub use self::outflow::{Outflow, commit_rate};
 use self::periods::{hull, per_second};
 pub use self::progress::{Progress, Stage, Stall};
 pub use self::trend::Trend;

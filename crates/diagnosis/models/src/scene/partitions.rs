@@ -13,7 +13,7 @@ mod shares;
 mod writers;
 
 pub use self::accounts::Account;
-pub use self::count::{Behind, Count, Offsets, Records, Unit};
+pub use self::count::{Count, Offsets, Records, Unit};
 pub use self::gaps::Gap;
 pub use self::readers::{Beginning, Origin, Reader};
 pub use self::shares::Share;

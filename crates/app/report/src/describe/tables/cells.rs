@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use foldhash::HashMap;
+use kafkascope_base::measured::Measured;
 use kafkascope_document::{Link, Phrase, Scope, Table};
 use kafkascope_formats::document::cell;
 use kafkascope_models::model::Subject;
@@ -12,11 +13,21 @@ use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_query::filter::Pattern;
 
 use crate::describe::facts::Facts;
-use crate::wording::{and_more, joined};
+use crate::wording::{and_more, joined, number};
 
 /// `1,200`, or `≥ 1,200` for a lower bound.
 pub(super) fn total<U: Unit>(count: Option<Count<U>>) -> Option<Phrase> {
     count.map(|count| Phrase::figure(count.figure(), count.at_least()))
+}
+
+/// `1,200`, `≥ 1,200` or `≤ 1,200`.
+pub(super) fn lag(lag: Option<Measured<u64>>) -> Option<Phrase> {
+    let Measured { value, bound } = lag?;
+    let text = match bound.sign() {
+        Some(sign) => format!("{sign} {}", number(value)),
+        None => number(value),
+    };
+    Some(Phrase::figure(text, value))
 }
 
 /// The id of a cluster, if the capture has several.

@@ -84,8 +84,10 @@ fn reader_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, PartitionRow<'a>> {
         .in_json(|row| Some(instance(facts.names, row.progress()?.holder?)));
     columns.add("fetched", "Fetched", |row| cells::total(row.balance(facts)?.fetched)).not_in_json();
     columns.add("committed", "Committed", |row| cells::total(row.balance(facts)?.committed)).priority(3).not_in_json();
-    columns.add("lag", "Lag", |row| cells::total(row.balance(facts)?.lag.offsets)).in_json(|row| row.progress()?.lag);
-    columns.add("fetch_lag", "Fetch lag", |row| cells::total(row.balance(facts)?.notable_fetch_lag())).not_in_json();
+    columns
+        .add("lag", "Lag", |row| cells::lag(row.balance(facts)?.lag.offsets))
+        .in_json(|row| lag::offsets(row.progress()?.lag()));
+    columns.add("fetch_lag", "Fetch lag", |row| cells::lag(row.balance(facts)?.notable_fetch_lag())).not_in_json();
     columns
         .add("remark", "Remark", |row| lag::remark_of_partition(facts, row.progress()?).map(Phrase::words))
         .remark()
@@ -95,8 +97,11 @@ fn reader_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, PartitionRow<'a>> {
     columns.add_json("committed_per_second", |row| commit_rate(&[row.progress()?], flows.period).map(rounded));
     columns.add_json("trend", |row| lag::trend_json(&[row.progress()?]));
     columns.add_json("stall", |row| lag::stall_json(row.progress()?));
-    columns.add_json("group_lag", |row| row.progress()?.lag_at(Stage::Committed));
-    columns.add_json("fetch_lag", |row| row.progress()?.lag_at(Stage::Fetched));
+    columns.add_json("group_lag", |row| lag::offsets(row.progress()?.lag_at(Stage::Committed)));
+    columns.add_json("fetch_lag", |row| lag::offsets(row.progress()?.lag_at(Stage::Fetched)));
+    columns.add_json("lag_bound", |row| lag::bound(row.progress()?.lag()));
+    columns.add_json("group_lag_bound", |row| lag::bound(row.progress()?.lag_at(Stage::Committed)));
+    columns.add_json("fetch_lag_bound", |row| lag::bound(row.progress()?.lag_at(Stage::Fetched)));
     columns
 }
 

@@ -1,5 +1,6 @@
 //! The table of topics: what is written, fetched and committed. A topic has a row for each of its readers.
 
+use kafkascope_base::measured::{Bound, Measured};
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::table::Align;
 use kafkascope_document::{Cell, Column, Columns, Phrase, Row, Style, Table};
@@ -71,9 +72,9 @@ fn total_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, TopicRow<'a>> {
     add_offsets(&mut columns, "fetched", "Fetched", |balance| balance.fetched);
     add_offsets(&mut columns, "committed", "Committed", |balance| balance.committed).priority(1);
     columns
-        .add("lag", "Lag", |row| cells::total(row.balance()?.lag.offsets))
+        .add("lag", "Lag", |row| cells::lag(row.balance()?.lag.offsets))
         .in_json(|row| lag_json(row.balance()?.either_lag));
-    columns.add("fetch_lag", "Fetch lag", |row| cells::total(row.balance()?.notable_fetch_lag())).not_in_json();
+    columns.add("fetch_lag", "Fetch lag", |row| cells::lag(row.balance()?.notable_fetch_lag())).not_in_json();
     columns.add("remark", "Remark", |row| row.remark(facts).map(Phrase::words)).remark().not_in_json();
     columns.add_json("group_lag", |row| lag_json(row.balance()?.lag));
     columns.add_json("fetch_lag", |row| lag_json(row.balance()?.fetch_lag));
@@ -97,9 +98,13 @@ fn offsets_json<U: Unit>(count: Count<U>) -> Value {
 }
 
 /// Unlike a cell, JSON also has a lower bound of 0, which tells a reader that had caught up from one without any known lag.
+/// `offsets` is never more than the true lag, so an upper bound has a key of its own.
 fn lag_json(lag: TotalLag) -> Option<Value> {
     match lag.offsets {
-        Some(offsets) => Some(offsets_json(offsets)),
+        Some(Measured { value, bound: Bound::AtMost }) => {
+            Some(json!({ "offsets": 0, "is_exact": false, "at_most": value }))
+        }
+        Some(total) => Some(json!({ "offsets": total.value, "is_exact": total.is_exact() })),
         None if lag.was_zero => Some(json!({ "offsets": 0, "is_exact": false })),
         None => None,
     }
@@ -156,9 +161,14 @@ fn rows_of_topic<'a>(facts: &Facts<'_>, RankedTopic { flow, state }: RankedTopic
 }
 
 fn legend(table: &Table) -> String {
-    let is_bound = |cell: &Cell| matches!(cell, Cell::Phrase(phrase) if phrase.text().starts_with('≥'));
-    let has_bounds = table.columns.iter().any(|column| column.is_numeric() && column.cells.iter().any(is_bound));
-    let bounds = if has_bounds { " ≥ means at least." } else { "" };
+    let figures = || table.columns.iter().filter(|column| column.is_numeric()).flat_map(|column| &column.cells);
+    let has_sign = |sign| figures().any(|cell| matches!(cell, Cell::Phrase(phrase) if phrase.text().starts_with(sign)));
+    let bounds = match (has_sign('≥'), has_sign('≤')) {
+        (true, true) => " ≥ means at least, and ≤ at most.",
+        (true, false) => " ≥ means at least.",
+        (false, true) => " ≤ means at most.",
+        (false, false) => "",
+    };
     let end = if table.filtering.by_range { "the selected range" } else { "the capture" };
     let has_values = |key| table.column(key).is_some_and(|column| column.cells.iter().any(|cell| !cell.is_empty()));
     let lags = match (has_values("lag"), has_values("fetch_lag")) {
@@ -186,7 +196,8 @@ fn consumers_json(facts: &Facts<'_>, flow: &Flow<'_>) -> Value {
             "clients": instances(facts.names, &reader.clients),
             "fetched_per_second": reader.fetched_records().map(|records| rounded(facts.flows.rate(records))),
             "committed_per_second": reader.committed(facts.flows.period).map(rounded),
-            "lag": reader.lag().map(|lag| lag.offsets),
+            "lag": lag::offsets(reader.lag()),
+            "lag_bound": lag::bound(reader.lag()),
             "trend": lag::trend_json(&Vec::from_iter(&reader.partitions)),
             "partitions": partitions::json_of_reader(facts, reader),
             "totals": totals.object(&TopicRow::of_reader(flow, reader)),

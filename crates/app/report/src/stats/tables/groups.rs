@@ -10,9 +10,7 @@ use kafkascope_models::observation::{Client, Symbol};
 use crate::stats::entry::Entry;
 use crate::stats::source::Source;
 
-/// A capture that ends long after a group's last fetch shows no later end of its partitions.
-pub(in crate::stats) const LAG_LEGEND: &str =
-    "Lag counts offsets from the last commit to the end of the log as last seen";
+pub(in crate::stats) const LAG_LEGEND: &str = "Lag counts offsets from the last commit to the end of the log";
 
 /// The groups with the most rebalances come first.
 pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
@@ -29,10 +27,7 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     columns.add("generations", "Generations", |row| Cell::unless_zero(row.stats.generation_count())).priority(4);
     columns.add("rebalances", "Rebalances", |row| row.stats.known_rebalances());
     columns.add("rebalance_max_ms", "Longest rebalance", |row| row.stats.longest_rebalance).priority(2);
-    columns
-        .add("lag", "Lag", |row| lags.get(row.key?)?.records.map(Cell::Int))
-        .priority(1)
-        .counts(Counted::SelectedReaders);
+    columns.add_measured("lag", "Lag", |row| lags.get(row.key?)?.total).priority(1).counts(Counted::SelectedReaders);
     columns
         .add("partitions_without_lag", "Partitions with unknown lag", |row| {
             Some(Cell::unless_zero(lags.get(row.key?)?.unknown))

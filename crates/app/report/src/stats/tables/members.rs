@@ -1,9 +1,10 @@
 //! The table of the members of groups: by group, and then in the order in which they appeared.
 
 use foldhash::HashMap;
+use kafkascope_base::measured::Measured;
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_document::{Cell, Columns, Counted, Table};
-use kafkascope_models::model::{Membership, Models};
+use kafkascope_models::model::{Membership, Models, sum_of_lags};
 use kafkascope_models::observation::Place;
 
 use crate::stats::source::Source;
@@ -12,8 +13,8 @@ struct MemberRow<'a> {
     member: &'a Membership,
     /// The partitions that the member had last. `None` if neither an assignment nor a commit shows them.
     partitions: Option<Vec<Place>>,
-    /// The lags of those of its partitions in which the lag is known.
-    lags: Vec<i64>,
+    /// The lag in each of these partitions, unless the group has no offset there.
+    lags: Vec<Option<Measured<u64>>>,
 }
 
 pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
@@ -24,7 +25,7 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     columns.add("state", "State", |row| state(source.models, row.member)).priority(3);
     columns.add("partitions", "Partitions", |row| Some(source.partitions(row.partitions.as_ref()?))).priority(2);
     columns.add("commits", "Commits", |row| row.member.commits).priority(1);
-    columns.add("lag", "Lag", |row| Cell::int(row.lags.iter().copied().reduce(i64::saturating_add)));
+    columns.add_measured("lag", "Lag", |row| sum_of_lags(row.lags.iter().copied()));
     columns.add("partitions_without_lag", "Lag unknown for", |row| Cell::unless_zero(row.unknown_lags()));
     columns.add("partitions_from", "Partitions from", MemberRow::source_of_partitions).priority(4);
     columns.add("member", "Member", |row| source.name(row.member.member)).priority(5).counts(Counted::Name);
@@ -48,8 +49,9 @@ fn rows(models: &Models) -> Vec<MemberRow<'_>> {
         if member.assigned.is_some() {
             partitions.get_or_insert_default();
         }
-        let lag = |place: &Place| models.partitions.lag(*place, models.partitions.commits.get(member.group, *place)?);
-        let lags = partitions.iter().flatten().filter_map(lag).collect();
+        let has_offset = |place: &&Place| !models.partitions.commits.has_none(member.group, **place);
+        let with_offsets = partitions.iter().flatten().filter(has_offset);
+        let lags = with_offsets.map(|place| models.partitions.lag(member.group, *place)).collect();
         rows.push(MemberRow { member, partitions, lags });
     }
     rows
@@ -69,7 +71,7 @@ fn state(models: &Models, member: &Membership) -> &'static str {
 
 impl MemberRow<'_> {
     fn unknown_lags(&self) -> u64 {
-        (self.partitions.as_ref().map_or(0, Vec::len) - self.lags.len()) as u64
+        self.lags.iter().filter(|lag| lag.is_none()).count() as u64
     }
 
     fn source_of_partitions(&self) -> Option<&'static str> {

@@ -1,6 +1,7 @@
 //! The table of partitions. It is sorted by topic and number, so that uneven partitions stand out.
 
 use foldhash::HashMap;
+use kafkascope_base::measured::Measured;
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_document::{Cell, Columns, Counted, Row, Table};
 use kafkascope_models::model::{Consumers, Cursor, Models, Offset, Partition, PartitionLag};
@@ -26,7 +27,7 @@ struct PartitionRow<'a> {
 /// The lag of a group, or the fetch lag of a client.
 #[derive(Clone, Copy)]
 struct LargestLag {
-    offsets: i64,
+    offsets: Measured<u64>,
     group: Option<Symbol>,
     client_id: Option<Symbol>,
 }
@@ -66,7 +67,7 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
         .counts(Counted::AllMessages);
     // Only programs get this column, because it is one of two figures. People get both.
     columns
-        .add("lag", "Lag or fetch lag", |row| Some(Cell::Int(row.slowest()?.offsets)))
+        .add_measured("lag", "Lag or fetch lag", |row| Some(row.slowest()?.offsets))
         .hidden_if_all(|_| true)
         .counts(Counted::SelectedReaders);
     columns.add("end_to_end_p50_ms", "End-to-end p50", |row| end_to_end(row, 50)).priority(5);
@@ -90,8 +91,8 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
         .priority(2)
         .counts(Counted::AllMessages);
     columns.start_counting(Counted::SelectedReaders);
-    columns.add("group_lag", "Lag", |row| Some(Cell::Int(row.lag?.offsets))).priority(1);
-    columns.add("fetch_lag", "Fetch lag", |row| Some(Cell::Int(row.fetch_lag?.offsets))).priority(1);
+    columns.add_measured("group_lag", "Lag", |row| Some(row.lag?.offsets)).priority(1);
+    columns.add_measured("fetch_lag", "Fetch lag", |row| Some(row.fetch_lag?.offsets)).priority(1);
     add_deleted(source, &mut columns, PartitionRow::topic);
 
     let rows = rows(models);
@@ -125,10 +126,10 @@ fn rows(models: &Models) -> Vec<PartitionRow<'_>> {
         }
         let cursors = cursors.get(place).map(Vec::as_slice).unwrap_or_default();
         let lag = group_lags.get(place).copied();
-        let mut fetch_lag = largest_fetch_lag(models, partition, cursors, Consumers::Present);
+        let mut fetch_lag = largest_fetch_lag(models, *place, cursors, Consumers::Present);
         // A consumer that has left is only of interest if nothing else is known.
         if lag.is_none() && fetch_lag.is_none() {
-            fetch_lag = largest_fetch_lag(models, partition, cursors, Consumers::IncludingFormer);
+            fetch_lag = largest_fetch_lag(models, *place, cursors, Consumers::IncludingFormer);
         }
         rows.push(PartitionRow { place: Some(*place), partition, lag, fetch_lag });
     }
@@ -145,20 +146,15 @@ fn largest_group_lags(models: &Models) -> HashMap<Place, LargestLag> {
     let mut largest = HashMap::<Place, LargestLag>::default();
     for PartitionLag { group, place, lag } in models.partitions.lags() {
         let Some(offsets) = lag else { continue };
-        if largest.get(&place).is_none_or(|known| offsets > known.offsets) {
+        if largest.get(&place).is_none_or(|known| offsets.value > known.offsets.value) {
             largest.insert(place, LargestLag { offsets, group: Some(group), client_id: None });
         }
     }
     largest
 }
 
-fn largest_fetch_lag(
-    models: &Models,
-    partition: &Partition,
-    cursors: &[&Cursor],
-    among: Consumers,
-) -> Option<LargestLag> {
-    let (cursor, offsets) = models.partitions.slowest_reader(partition, cursors, among)?;
+fn largest_fetch_lag(models: &Models, place: Place, cursors: &[&Cursor], among: Consumers) -> Option<LargestLag> {
+    let (cursor, offsets) = models.partitions.slowest_reader(place, cursors, among)?;
     Some(LargestLag { offsets, group: None, client_id: cursor.instance.id })
 }
 
@@ -166,7 +162,7 @@ impl PartitionRow<'_> {
     /// The larger of the lag and the fetch lag.
     fn slowest(&self) -> Option<LargestLag> {
         match (self.lag, self.fetch_lag) {
-            (Some(group), Some(client)) if client.offsets > group.offsets => Some(client),
+            (Some(group), Some(client)) if client.offsets.value > group.offsets.value => Some(client),
             (group, client) => group.or(client),
         }
     }

@@ -2,7 +2,7 @@
 
 use kafkascope_document::{Cell, Columns, Counted, Table};
 use kafkascope_models::model::{Ender, TransactionOutcome};
-use kafkascope_models::scene::{ListedTransaction, listed_transactions};
+use kafkascope_models::scene::{Connectivity, ListedTransaction, listed_transactions};
 
 use crate::stats::source::Source;
 
@@ -18,12 +18,12 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
         .priority(8);
     columns.add("partitions", "Partitions", |row| source.partitions(&row.entry.places)).priority(2);
     columns.add("records", "Records", |row| Cell::unless_zero(row.entry.records)).priority(3);
-    columns.add("duration_ms", "Duration", |row| row.entry.duration.or(row.open.map(|open| open.duration)));
+    columns.add_measured("duration_ms", "Duration", ListedTransaction::duration);
     columns.add("outcome", "Outcome", outcome);
     columns.add("ended_by", "Ended by", |row| ended_by(row.entry.outcome?));
     columns.add("start_captured", "Start captured", |row| row.entry.has_start).priority(6);
     columns.add("message", "Message", |row| Cell::id(Some(row.entry.first.message))).priority(3);
-    columns.table("Transactions", &listed_transactions(source.models))
+    columns.table("Transactions", &listed_transactions(&Connectivity::new(source.models)))
 }
 
 /// `None` if the transaction may have ended unseen, because the capture lacks its coordinator.

@@ -62,7 +62,7 @@ impl CapturedTransactions {
             let standing = Standing::of(&candidate);
             for topic in &candidate.transaction.topics {
                 let duration = longest.entry((cx.names.united(*topic), standing)).or_default();
-                *duration = candidate.open.duration.max(*duration);
+                *duration = candidate.open.least.max(*duration);
             }
         }
         Self { longest }

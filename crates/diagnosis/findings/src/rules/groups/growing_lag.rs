@@ -9,7 +9,9 @@
 
 use std::cmp::Reverse;
 
+use kafkascope_base::measured::Measured;
 use kafkascope_models::figure::Figures;
+use kafkascope_models::model::sum_of_lags;
 use kafkascope_models::observation::Place;
 use kafkascope_models::scene::{Flow, Outflow, Progress, Stage, Trend, percent};
 
@@ -46,7 +48,7 @@ figures! {
     struct Skew { share: u64, known: u64 }
 
     #[fills("Summary: behind")]
-    struct FarBehind { is_fetched: bool, partitions: usize, lag: u64, fetched: u64 }
+    struct FarBehind { is_fetched: bool, partitions: usize, lag: Measured<u64>, fetched: u64 }
 }
 
 /// A client with the partitions of one topic that it had last.
@@ -193,7 +195,8 @@ fn far_behind(cx: &Context<'_>, cases: &mut Cases, subject: Subject, member: &Me
     // A sum must not mix the two kinds of lag.
     let is_fetched = with_fetches().any(|progress| progress.lag_stage() == Stage::Fetched);
     let stage = if is_fetched { Stage::Fetched } else { Stage::Committed };
-    let lag = with_fetches().filter_map(|progress| progress.lag_at(stage)).fold(0, u64::saturating_add);
+    let least = |progress: &Progress<'_>| progress.lag_at(stage)?.minimum();
+    let lag = with_fetches().filter_map(least).fold(0, u64::saturating_add);
     if fetched == 0 || lag <= fetched.max(MIN_BACKLOG).max(cx.threshold("records")) {
         return;
     }
@@ -202,9 +205,10 @@ fn far_behind(cx: &Context<'_>, cases: &mut Cases, subject: Subject, member: &Me
     if !is_running || member.partitions.iter().any(|progress| progress.stall.is_some()) {
         return;
     }
-    let behind: Vec<_> = with_fetches().filter(|progress| progress.lag_at(stage) > Some(0)).collect();
-    let case =
-        add(cases, subject, Stage::Fetched, &behind, FarBehind { is_fetched, partitions: behind.len(), lag, fetched });
+    let behind: Vec<_> = with_fetches().filter(|progress| least(progress) > Some(0)).collect();
+    let Some(total) = sum_of_lags(behind.iter().map(|progress| progress.lag_at(stage))) else { return };
+    let figures = FarBehind { is_fetched, partitions: behind.len(), lag: total, fetched };
+    let case = add(cases, subject, Stage::Fetched, &behind, figures);
     case.places = behind.iter().map(|progress| progress.place).collect();
     case.situation("its fetches get nothing", false).situation("its partitions are hot", false);
     describe_member(case, member);

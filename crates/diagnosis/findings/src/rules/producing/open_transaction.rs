@@ -2,6 +2,7 @@
 //!
 //! Only one transaction of each transactional id is reported. Its [`Standing`] decides the severity.
 
+use kafkascope_base::measured::Measured;
 use kafkascope_models::model::{OpenTime, TransactionOutcome};
 use kafkascope_models::scene::{LongestTransaction, longest_transactions};
 
@@ -11,7 +12,7 @@ use crate::prelude::*;
 figures! {
     #[fills("Summary")]
     struct LongTransaction {
-        open: Duration,
+        open: Measured<Duration>,
         timeout: Option<Duration>,
         has_timed_out: bool,
         is_committed: bool,
@@ -20,13 +21,13 @@ figures! {
     }
 
     #[fills("Summary: abandoned")]
-    struct Abandoned { open: Duration, has_timed_out: bool }
+    struct Abandoned { open: Measured<Duration>, has_timed_out: bool }
 }
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let min_duration = cx.duration_threshold("seconds");
     for longest in longest_transactions(cx) {
-        if longest.open.duration >= min_duration || longest.abandoned.is_some() {
+        if longest.open.least >= min_duration || longest.abandoned.is_some() {
             report(cases, &longest);
         }
     }
@@ -34,7 +35,10 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
 
 fn report(cases: &mut Cases, longest: &LongestTransaction<'_>) {
     let transaction = longest.transaction;
-    let OpenTime { duration: open, has_timed_out } = longest.open;
+    let OpenTime { least, most, has_timed_out } = longest.open;
+    // The summary says of an open transaction that this is its age at the end of the capture.
+    let has_end = most == Some(least) || transaction.is_open() && !has_timed_out;
+    let open = if longest.has_start && has_end { Measured::exact(least) } else { Measured::at_least(least) };
     let subject = Subject::of(transaction.instance).transaction(longest.id);
     let case = if let Some(watched) = longest.abandoned {
         cases.add_absence(subject, &transaction.requests, watched, Abandoned { open, has_timed_out })
@@ -50,12 +54,12 @@ fn report(cases: &mut Cases, longest: &LongestTransaction<'_>) {
         cases.add(subject, &transaction.requests, figures)
     };
     Standing::of(longest).set_severity(case);
-    case.extent(open).situation("it has timed out", has_timed_out);
+    case.extent(least).situation("it has timed out", has_timed_out);
     case.situation("it is still open", transaction.is_open() && !has_timed_out);
     // Its topics and its whole period link it to the consumers that it blocks.
     case.topics.extend(&transaction.topics);
     if let Some(start) = transaction.requests.first() {
-        case.tally.extend_to(start + open);
+        case.tally.extend_to(start + least);
     }
 }
 
@@ -86,14 +90,14 @@ mod tests {
     #[test]
     fn reports_transactions_that_take_long() {
         let expected =
-            |end| format!("ledger kept a transaction open for 20 s. Its transactional id is transfer. {end}");
+            |end| format!("ledger kept a transaction open for at least 20 s. Its transactional id is transfer. {end}");
         assert_eq!(transaction(20, commit), [expected("The transaction was then aborted.")]);
         assert_eq!(transaction(20, |_| {}), [expected("The transaction is still open at the end of the capture.")]);
     }
 
     #[test]
     fn reports_producers_that_disappear() {
-        let expected = "ledger disconnected without ending its transaction. The transaction has been open for 1 s, \
+        let expected = "ledger disconnected without ending its transaction. The transaction has been open for at least 1 s, \
                         under transactional id transfer.";
         assert_eq!(transaction(1, |scenario| scenario.close(LEDGER, Side::Request)), [expected]);
         assert!(transaction(1, |scenario| scenario.close(LEDGER, Side::Response)).is_empty());

@@ -27,7 +27,7 @@ impl Standing {
     pub(crate) const WORST_FIRST: [Self; 3] = [Self::AtRisk, Self::Undecided, Self::Usual];
 
     pub(crate) fn of(longest: &LongestTransaction<'_>) -> Self {
-        let duration = longest.open.duration;
+        let duration = longest.open.least;
         let timeout = longest.transaction.timeout.unwrap_or(MAX_TIMEOUT);
         // From half of its timeout on, one delay of the same length has it aborted.
         if longest.abandoned.is_some() || duration >= timeout / 2 {

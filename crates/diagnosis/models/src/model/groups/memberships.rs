@@ -5,6 +5,7 @@ use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::stream::Mark;
 
 use crate::model::connections::Connections;
+use crate::model::coverage::Moment;
 use crate::observation::{Instance, Observation, Reference, Symbol};
 
 /// The time that a member spent in a group under one member id.
@@ -24,8 +25,8 @@ pub struct Membership {
     pub commits: u64,
     /// The number of the message with its last assignment, if that names partitions which it has to itself.
     pub assigned: Option<u64>,
-    /// The connection of its last request.
-    connection: u64,
+    /// Its last request that the coordinator has answered.
+    pub(in crate::model) last_contact: Moment,
     /// The response to that request sent it to look for another coordinator.
     is_redirected: bool,
 }
@@ -48,7 +49,7 @@ impl Membership {
         if self.left.is_some() || self.removed.is_some() || self.is_redirected {
             return None;
         }
-        let connection = connections.get(self.connection)?;
+        let connection = connections.get(self.last_contact.connection)?;
         let (packet, closed_by) = connection.first_close()?;
         // The request to leave would be among its last bytes.
         let is_end_missed = connection.missed(Side::Request).any_since(packet.time);
@@ -66,7 +67,7 @@ impl Membership {
     pub(super) fn locate(&mut self, request: &Observation<'_>, response: &Observation<'_>) {
         self.is_selected |= request.is_match || response.is_match;
         self.instance = request.instance();
-        self.connection = request.connection;
+        self.last_contact = Moment::of(request);
         self.is_redirected = response.error().is_some();
     }
 }
@@ -103,7 +104,7 @@ impl Memberships {
             is_selected: false,
             commits: 0,
             assigned: None,
-            connection: request.connection,
+            last_contact: Moment::of(request),
             is_redirected: false,
         }))
     }

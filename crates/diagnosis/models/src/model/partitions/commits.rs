@@ -1,7 +1,7 @@
 //! The offsets that groups commit.
 //!
 //! A group's offset shows in commits that the coordinator accepts, and in lookups with `OffsetFetch`. An offset that is sent
-//! to a transaction only counts once that transaction is committed.
+//! to a transaction only counts once that transaction is committed. `DeleteGroups` and `OffsetDelete` remove offsets.
 
 use std::net::SocketAddr;
 
@@ -14,6 +14,7 @@ use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::ApiKey;
 
 use crate::model::common::{Offset, Peers, Point, Ranges, Tally, Track, length};
+use crate::model::coverage::Moment;
 use crate::model::producers::{Ending, Sign};
 use crate::observation::{Field, Instance, Observation, Place, Reference, Symbol, Symbols};
 
@@ -28,6 +29,10 @@ pub struct Commits {
     pub all: Table<(Symbol, Place), Committed, MAX_OFFSETS>,
     /// The last offset of a group that may be one in another topic with the same name. No figure counts from it.
     doubtful: Table<(Symbol, Place), Option<Commit>>,
+    /// When a group was last known to have no offset in a partition: it was deleted, or a lookup found none.
+    absences: Table<(Symbol, Place), Time, MAX_OFFSETS>,
+    /// When each group was last deleted.
+    deleted_groups: Table<Symbol, Time>,
     /// The offsets in open transactions, by cluster and producer id.
     pending: Recent<(ClusterKey, i64), TransactionOffsets, MAX_OPEN_TRANSACTIONS>,
     has_dropped_pending: bool,
@@ -38,6 +43,7 @@ type TransactionOffsets = IndexMap<(Symbol, Place), Commit, RandomState>;
 
 /// How far a group has got in a partition.
 #[derive(Debug, Default)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Committed {
     pub offset: Offset,
     /// The filter selects a message with one of its offsets.
@@ -52,8 +58,14 @@ pub struct Committed {
     pub requests: Tally,
     /// The clients that have committed. The one that began last comes first.
     pub committers: Vec<Committer>,
-    /// The partition was captured for longer than these commits, so the offset says nothing about the lag.
+    /// The member id in the last commit.
+    pub(super) member: Option<Symbol>,
+    /// The partition was captured for longer than these commits, so no rule may claim that the next one is missing.
     pub is_outdated: bool,
+    /// The group no longer has this offset, nor any other in the partition.
+    pub is_deleted: bool,
+    /// The offset has changed by a step that the capture doesn't have.
+    pub has_unseen_step: bool,
 }
 
 /// The first offset of a group that the capture shows, with the message and the client that committed or looked it up.
@@ -65,12 +77,20 @@ pub struct FirstOffset {
 }
 
 /// When and where an offset was captured.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy)]
 pub(super) struct Sighting {
     pub time: Time,
-    pub client: SocketAddr,
+    pub message: u64,
+    pub instance: Instance,
+    pub client_port: u16,
     pub coordinator: SocketAddr,
     pub connection: u64,
+}
+
+impl Sighting {
+    pub(super) fn moment(self) -> Moment {
+        Moment { connection: self.connection, message: self.message, time: self.time }
+    }
 }
 
 /// The commits of one client for a group and partition.
@@ -96,6 +116,7 @@ pub(super) struct Commit {
     pub place: Place,
     pub offset: Offset,
     pub is_selected: bool,
+    member: Option<Symbol>,
     is_member: bool,
     peers: Peers,
     message: Reference,
@@ -143,6 +164,7 @@ fn successors(request: &Observation<'_>, response: &Observation<'_>, names: &Sym
 fn offsets_in(message: &Observation<'_>, default_group: Option<Symbol>) -> impl Iterator<Item = Commit> {
     let peers = Peers::of(message);
     let is_member = message.has(Field::Member);
+    let member = message.top().name(Field::Member);
     message.rows_with(Field::CommittedOffset).filter_map(move |(row, offset)| {
         let offset = Offset::new(offset.int());
         if !offset.is_valid() {
@@ -153,6 +175,7 @@ fn offsets_in(message: &Observation<'_>, default_group: Option<Symbol>) -> impl 
             place: row.place()?,
             offset,
             is_selected: row.is_selected(),
+            member,
             is_member,
             peers,
             message: message.reference(),
@@ -180,14 +203,89 @@ impl Commits {
     pub(super) fn has_overflowed(&self) -> bool {
         self.all.has_overflowed()
             || self.doubtful.has_overflowed()
+            || self.absences.has_overflowed()
+            || self.deleted_groups.has_overflowed()
             || self.pending.has_forgotten
             || self.has_dropped_pending
     }
 
     /// `end` is the offset up to which the group could have read.
     pub(super) fn add(&mut self, commit: &Commit, end: Option<Offset>) {
+        let absence = self.last_absence(commit.group, commit.place);
         let (_, committed) = self.all.row((commit.group, commit.place));
+        committed.is_deleted = committed.predates(absence);
         committed.add(commit, end);
+    }
+
+    /// Whether a group is known to have no offset in a partition.
+    pub fn has_none(&self, group: Symbol, place: Place) -> bool {
+        match self.get(group, place) {
+            Some(committed) => committed.is_deleted,
+            None => self.last_absence(group, place).is_some(),
+        }
+    }
+
+    /// The groups and partitions that had no offset at some time.
+    pub(super) fn without_offset(&self) -> impl Iterator<Item = (Symbol, Place)> {
+        self.absences.rows().map(|(key, _)| *key)
+    }
+
+    fn last_absence(&self, group: Symbol, place: Place) -> Option<Time> {
+        self.absences.get(&(group, place)).max(self.deleted_groups.get(&group)).copied()
+    }
+
+    /// Notes the partitions for which an `OffsetFetch` response has no offset. It may have been deleted, or have expired.
+    pub(super) fn add_absences(&mut self, request: &Observation<'_>, response: &Observation<'_>) {
+        let requested_group = request.top().name(Field::Group);
+        for (row, offset) in response.rows_with(Field::CommittedOffset) {
+            // A failed lookup has no offset either.
+            if Offset::new(offset.int()).is_valid() || response.has(Field::Error) {
+                continue;
+            }
+            let Some(key) = row.name(Field::Group).or(requested_group).zip(row.place()) else { continue };
+            // A commit may have overtaken the response.
+            let (_, absence) = self.absences.row(key);
+            *absence = request.time;
+        }
+    }
+
+    /// Adds a `DeleteGroups` exchange.
+    pub(super) fn delete_groups(&mut self, request: &Observation<'_>, response: &Observation<'_>) {
+        let refused: HashSet<Symbol> =
+            response.rows_with(Field::Error).filter_map(|(row, _)| row.name(Field::Group)).collect();
+        for group in request.rows_with(Field::Group).filter_map(|(_, group)| group.name()) {
+            if !refused.contains(&group) {
+                let (_, deleted) = self.deleted_groups.row(group);
+                *deleted = response.time;
+            }
+        }
+    }
+
+    /// Adds an `OffsetDelete` exchange.
+    pub(super) fn delete_offsets(&mut self, request: &Observation<'_>, response: &Observation<'_>) {
+        let Some(group) = request.top().name(Field::Group) else { return };
+        let refused: HashSet<Option<Place>> = response.rows_with(Field::Error).map(|(row, _)| row.place()).collect();
+        let has_failed_as_a_whole = refused.contains(&None);
+        for (_, place) in request.partitions() {
+            if !has_failed_as_a_whole && !refused.contains(&Some(place)) {
+                let (_, absence) = self.absences.row((group, place));
+                *absence = response.time;
+            }
+        }
+    }
+
+    /// Updates [`Committed::is_deleted`]. Doing so with each deletion would take a search through all offsets.
+    pub(super) fn mark_deleted(&mut self) {
+        for (key @ (group, _), committed) in self.all.rows_mut() {
+            let absence = self.absences.get(key).max(self.deleted_groups.get(group));
+            committed.is_deleted = committed.predates(absence.copied());
+        }
+    }
+
+    /// Merges the partitions that get the same place.
+    pub(super) fn unite(&mut self, united: impl Fn(Place) -> Place) {
+        self.all.rekey(|(group, place)| (group, united(place)), Committed::absorb);
+        self.absences.rekey(|(group, place)| (group, united(place)), |time, other| *time = other.max(*time));
     }
 
     /// Whether an offset in a topic that was created again may be left over from the deleted one: it is the group's first
@@ -272,8 +370,12 @@ impl Committed {
         self.last.map(|last| last.connection)
     }
 
+    fn predates(&self, time: Option<Time>) -> bool {
+        self.last_seen().is_some_and(|last| Some(last) < time)
+    }
+
     /// Adds what was seen of the partition under another name.
-    pub(super) fn absorb(&mut self, mut other: Self) {
+    fn absorb(&mut self, mut other: Self) {
         // The first commit under the later name didn't know from which offset it moved the group.
         if let Some(first) = other.first
             && !is_lookup(first.message)
@@ -287,7 +389,11 @@ impl Committed {
         }
         self.offset = self.offset.max(other.offset);
         self.is_selected |= other.is_selected;
-        self.last = self.last.max(other.last);
+        self.has_unseen_step |= other.has_unseen_step;
+        if self.last_seen() < other.last_seen() {
+            self.last = other.last;
+            self.member = other.member.or(self.member);
+        }
         self.passed.absorb(&other.passed);
         self.track.absorb(&other.track);
         self.requests.append(&other.requests);
@@ -296,13 +402,17 @@ impl Committed {
 
     fn add(&mut self, commit: &Commit, end: Option<Offset>) {
         let Commit { offset, peers, message, .. } = *commit;
-        let previous = if self.first.is_some() { self.offset } else { offset };
+        let previous = if self.first.is_some() && !self.is_deleted { self.offset } else { offset };
+        self.has_unseen_step |= self.is_deleted || is_lookup(message) && offset != previous;
+        self.is_deleted = false;
         self.offset = offset;
         self.is_selected |= commit.is_selected;
         self.first.get_or_insert(FirstOffset { offset, message, instance: peers.instance });
         self.last = Some(Sighting {
             time: message.time,
-            client: SocketAddr::new(peers.instance.host, commit.client_port),
+            message: message.message,
+            instance: peers.instance,
+            client_port: commit.client_port,
             coordinator: peers.broker,
             connection: commit.connection,
         });
@@ -311,6 +421,7 @@ impl Committed {
             self.track.add(Point::new(message.time, offset, None));
             return;
         }
+        self.member = commit.member;
         let is_worth_citing = self.track.add(Point::new(message.time, offset, end));
         if is_worth_citing || self.requests.count == 0 {
             self.requests.add_reference(message, peers);

@@ -7,8 +7,9 @@ use kafkascope_base::time::Time;
 use kafkascope_query::fetch_history::{FetchHistory, FetchStep, Served};
 
 use super::partition::Partition;
+use super::sessions::is_full;
 use crate::model::common::Offset;
-use crate::observation::{Instance, Observation, Place, Row, Symbols};
+use crate::observation::{Field, Instance, Observation, Place, Row, Symbols};
 
 const MAX_CURSORS: usize = 1 << 18;
 /// The default of `request.timeout.ms`, after which Java gives up on a fetch. librdkafka waits twice as long.
@@ -19,6 +20,15 @@ const MAX_SUCCESSORS: usize = 64;
 #[derive(Debug, Default)]
 pub struct Cursors {
     by_connection: Table<(u64, Place), Option<Cursor>, MAX_CURSORS>,
+    polls: Table<u64, Polls>,
+}
+
+/// The fetches on one connection.
+#[derive(Debug, Default)]
+struct Polls {
+    /// The number of the last request that named all partitions of its session.
+    full_request: u64,
+    last_response: Time,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -45,6 +55,8 @@ pub struct Cursor {
     is_waiting: bool,
     /// It is somewhere past `position`, until its next request says where.
     has_moved_on: bool,
+    /// A request has removed the partition from its fetch session.
+    is_forgotten: bool,
     /// The last response had an error for the partition.
     pub(super) is_failing: bool,
     is_selected: bool,
@@ -54,7 +66,7 @@ impl Cursor {
     /// Whether it had read to the end, and didn't get what came later. A consumer that waits at the end gets new records at
     /// once, so this one has given up the partition, as after restoring a changelog.
     pub(super) fn has_finished(&self, partition: &Partition) -> bool {
-        self.last_lag == Some(0) && (self.is_waiting || partition.reported - self.last_time > MAX_ABSENCE)
+        self.last_lag == Some(0) && (self.is_waiting || partition.reported.time - self.last_time > MAX_ABSENCE)
     }
 
     /// Returns its position after batches from `first` to `end`.
@@ -107,6 +119,34 @@ impl Cursors {
         by_partition
     }
 
+    /// The consumers that were answered since a time, each with the partitions that its fetch session had then.
+    pub(super) fn polling_since(&self, time: Time) -> impl Iterator<Item = (Place, Instance)> {
+        let is_polling = move |cursor: &Cursor| {
+            let Some(polls) = self.polls.get(&cursor.connection) else { return false };
+            let is_in_session = cursor.last_message >= polls.full_request && !cursor.is_forgotten;
+            is_in_session && !cursor.is_failing && polls.last_response >= time
+        };
+        self.all().filter(move |(_, cursor)| is_polling(cursor)).map(|(place, cursor)| (place, cursor.instance))
+    }
+
+    /// Notes which partitions a consumer's Fetch request removes from its session.
+    pub(super) fn request(&mut self, request: &Observation<'_>) {
+        if is_full(request) {
+            let (_, polls) = self.polls.row(request.connection);
+            polls.full_request = request.index;
+        }
+        for place in request.places(Field::Topic, Field::Forgotten) {
+            if let Some(Some(cursor)) = self.by_connection.find(&(request.connection, place)) {
+                cursor.is_forgotten = true;
+            }
+        }
+    }
+
+    pub(super) fn response(&mut self, response: &Observation<'_>) {
+        let (_, polls) = self.polls.row(response.connection);
+        polls.last_response = response.time;
+    }
+
     /// The offset that the fetches on a connection ask for. A fetch session only repeats it when it changes.
     pub(super) fn asked(&self, connection: u64, place: Place) -> Option<Offset> {
         self.by_connection.get(&(connection, place))?.as_ref()?.asked
@@ -156,6 +196,7 @@ impl Cursors {
             last_lag: None,
             is_waiting: false,
             has_moved_on: false,
+            is_forgotten: false,
             is_failing: false,
             is_selected: false,
         });
@@ -168,6 +209,7 @@ impl Cursors {
         cursor.has_moved_on = false;
         cursor.is_selected |= row.is_selected();
         if message.is_request() {
+            cursor.is_forgotten = false;
             cursor.asked = Some(position);
             cursor.instance.id = message.client_id;
         }

@@ -1,28 +1,26 @@
 //! How far groups and consumers are behind the ends of their partitions when the capture ends.
 
+use std::net::SocketAddr;
+
 use foldhash::HashMap;
 use kafkascope_base::duration::Duration;
+use kafkascope_base::measured::{Bound, Measured};
 
 use super::Partitions;
-use super::commits::Committed;
 use super::cursors::Cursor;
-use super::partition::Partition;
 use crate::model::common::Offset;
 use crate::model::coverage::Coverage;
 use crate::observation::{Place, Symbol};
 
-/// By how much the capture of a partition may outlast that of its commits. Files never end at the same instant, and any
-/// lag can be as old as this default of `auto.commit.interval.ms`.
+/// By how much the capture of a partition may outlast that of its commits, before rules stop relying on these. Files never
+/// end at the same instant, and any commit can be as old as this default of `auto.commit.interval.ms`.
 const MAX_COMMIT_AGE: Duration = Duration::from_seconds(5);
 
 /// The lag of a group in all partitions, from its commits.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy)]
 pub struct Lag {
-    /// The sum over the partitions whose lag is known.
-    pub records: Option<i64>,
-    /// The number of partitions with a committed offset.
-    pub partitions: u64,
-    /// The number of these partitions whose lag isn't known.
+    pub total: Option<Measured<u64>>,
+    /// The number of partitions that have a committed offset, but no known lag.
     pub unknown: u64,
 }
 
@@ -31,7 +29,7 @@ pub struct Lag {
 pub struct PartitionLag {
     pub group: Symbol,
     pub place: Place,
-    pub lag: Option<i64>,
+    pub lag: Option<Measured<u64>>,
 }
 
 /// Which consumers of a partition count.
@@ -43,53 +41,85 @@ pub enum Consumers {
     IncludingFormer,
 }
 
+/// The sum of some lags. If one is unknown or a lower bound, it is the least that the others come to.
+pub fn sum_of_lags(lags: impl IntoIterator<Item = Option<Measured<u64>>>) -> Option<Measured<u64>> {
+    let lags = Vec::from_iter(lags);
+    let known = || lags.iter().flatten();
+    if lags.iter().any(|lag| lag.is_none_or(|lag| lag.bound == Bound::AtLeast)) {
+        return known().filter_map(|lag| lag.minimum()).reduce(u64::saturating_add).map(Measured::at_least);
+    }
+    let sum = known().map(|lag| lag.value).reduce(u64::saturating_add)?;
+    Some(if known().all(Measured::is_exact) { Measured::exact(sum) } else { Measured::at_most(sum) })
+}
+
 impl Partitions {
-    /// The number of offsets after a committed one, if that is known.
-    pub fn lag(&self, place: Place, committed: &Committed) -> Option<i64> {
-        let lag = self.get(place)?.lag(committed.offset)?;
-        if lag > 0 && committed.is_outdated {
-            return None;
+    /// The number of offsets after the one that a group has committed. Logs grow, so an old end makes it a lower bound.
+    /// The commits of members move forward, so an old one makes it an upper bound while the group has members.
+    pub fn lag(&self, group: Symbol, place: Place) -> Option<Measured<u64>> {
+        let committed = self.commits.get(group, place).filter(|committed| !committed.is_deleted)?;
+        let lag = self.get(place)?.lag(committed.offset)?.unsigned_abs();
+        if self.has_last_commit(group, place) {
+            return Some(self.up_to_end(place, lag));
         }
-        Some(lag)
+        let is_upper_bound = self.freshness.active_groups.contains(&group) && self.freshness.ends.contains(&place);
+        // No lag is below 0, whatever has happened since.
+        match (lag, is_upper_bound) {
+            (0, true) => Some(Measured::exact(0)),
+            (0, false) => Some(Measured::at_least(0)),
+            (_, true) => Some(Measured::at_most(lag)),
+            (_, false) => None,
+        }
     }
 
-    /// The lag of each group in each selected partition for which it has committed an offset.
+    /// Whether the capture would show if a group had committed another offset before its end.
+    pub fn has_last_commit(&self, group: Symbol, place: Place) -> bool {
+        self.freshness.commits.contains(&(group, place))
+    }
+
+    /// Marks a number of offsets that reaches to the last known end of a log.
+    fn up_to_end(&self, place: Place, offsets: u64) -> Measured<u64> {
+        if self.freshness.ends.contains(&place) { Measured::exact(offsets) } else { Measured::at_least(offsets) }
+    }
+
+    /// The lag of each group in each selected partition in which it has an offset.
     pub fn lags(&self) -> impl Iterator<Item = PartitionLag> {
-        let selected = self.commits.all.rows().filter(|(_, committed)| committed.is_selected);
-        let measured =
-            selected.map(|(&(group, place), committed)| PartitionLag { group, place, lag: self.lag(place, committed) });
+        let selected = self.commits.all.rows().filter(|(_, committed)| committed.is_selected && !committed.is_deleted);
+        let measured = selected.map(|(&(group, place), _)| PartitionLag { group, place, lag: self.lag(group, place) });
         measured.chain(self.commits.only_doubtful().map(|(group, place)| PartitionLag { group, place, lag: None }))
     }
 
     /// The lag of each group in the topics that aren't gone.
     pub fn group_lags(&self, is_gone: impl Fn(Symbol) -> bool) -> HashMap<Symbol, Lag> {
-        let mut lags = HashMap::<Symbol, Lag>::default();
+        let mut by_group = HashMap::<Symbol, Vec<_>>::default();
         for PartitionLag { group, place: (topic, _), lag } in self.lags() {
-            if is_gone(topic) {
-                continue;
-            }
-            let sum = lags.entry(group).or_default();
-            sum.partitions += 1;
-            match lag {
-                Some(lag) => sum.records = Some(sum.records.unwrap_or(0).saturating_add(lag)),
-                None => sum.unknown += 1,
+            if !is_gone(topic) {
+                by_group.entry(group).or_default().push(lag);
             }
         }
-        lags
+        let mut sums = HashMap::default();
+        for (group, mut lags) in by_group {
+            let unknown = lags.iter().filter(|lag| lag.is_none()).count() as u64;
+            if self.freshness.partly_seen_groups.contains(&group) {
+                lags.push(None);
+            }
+            sums.insert(group, Lag { total: sum_of_lags(lags), unknown });
+        }
+        sums
     }
 
     /// The consumer with the largest fetch lag, and that lag.
     pub fn slowest_reader(
         &self,
-        partition: &Partition,
+        place: Place,
         cursors: &[&Cursor],
         consumers: Consumers,
-    ) -> Option<(Cursor, i64)> {
-        let lags = cursors.iter().filter_map(|&cursor| Some((*cursor, self.fetch_lag(partition, cursor, consumers)?)));
-        lags.max_by_key(|(_, lag)| *lag)
+    ) -> Option<(Cursor, Measured<u64>)> {
+        let lags = cursors.iter().filter_map(|&cursor| Some((*cursor, self.fetch_lag(place, cursor, consumers)?)));
+        lags.max_by_key(|(_, lag)| lag.value)
     }
 
-    fn fetch_lag(&self, partition: &Partition, cursor: &Cursor, consumers: Consumers) -> Option<i64> {
+    fn fetch_lag(&self, place: Place, cursor: &Cursor, consumers: Consumers) -> Option<Measured<u64>> {
+        let partition = self.get(place)?;
         if cursor.is_failing {
             return None;
         }
@@ -101,23 +131,24 @@ impl Partitions {
         if has_left && consumers == Consumers::Present {
             return None;
         }
-        match circled {
-            Some(offset) => partition.lag(offset),
-            None if has_left => cursor.last_lag,
-            None => partition.lag(cursor.position),
+        if has_left && circled.is_none() {
+            return Some(Measured::exact(cursor.last_lag?.unsigned_abs()));
         }
+        let lag = partition.lag(circled.unwrap_or(cursor.position))?;
+        Some(self.up_to_end(place, lag.unsigned_abs()))
     }
 
     /// Marks the commits that may have gone on unseen: their files end before those of their partitions, or the group has
     /// moved to another coordinator.
-    pub(in crate::model) fn expire_commits(&mut self, coverage: &Coverage) {
+    pub(super) fn expire_commits(&mut self, coverage: &Coverage) {
         for ((_, place), committed) in self.commits.all.rows_mut() {
             let Some(last) = committed.last else { continue };
             let Some(partition) = self.partitions.get(place) else { continue };
-            let end_of_file = coverage.early_end([last.client, last.coordinator]);
+            let end_of_file =
+                coverage.early_end([SocketAddr::new(last.instance.host, last.client_port), last.coordinator]);
             let resignation = self.resignations.get(&last.connection).copied().filter(|time| *time >= last.time);
             let unseen_since = end_of_file.into_iter().chain(resignation).min();
-            committed.is_outdated = unseen_since.is_some_and(|time| partition.reported - time > MAX_COMMIT_AGE);
+            committed.is_outdated = unseen_since.is_some_and(|time| partition.reported.time - time > MAX_COMMIT_AGE);
         }
     }
 }

@@ -4,6 +4,7 @@
 //! which waits for the in-sync replicas. With `read_committed`, they stop at the last stable offset, which also waits for
 //! open transactions.
 
+use std::cmp::max_by_key;
 use std::net::SocketAddr;
 
 use kafkascope_base::duration::Duration;
@@ -14,6 +15,7 @@ use kafkascope_query::codes::{FENCED_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER};
 use super::send_times::AcknowledgedBatches;
 use super::topic::Volume;
 use crate::model::common::{Offset, Point, Ranges, Track};
+use crate::model::coverage::Moment;
 use crate::observation::{Batch, Observation};
 
 /// Healthy followers fetch new records sooner than this. It is twice the default of `replica.fetch.wait.max.ms`.
@@ -54,8 +56,10 @@ pub struct Partition {
     /// When the high watermark was last seen to stay below acknowledged records, as it does while too few replicas are in
     /// sync.
     watermark_held: Option<Time>,
-    /// When a broker last reported one of its ends.
-    pub(super) reported: Time,
+    /// The last response with one of its ends.
+    pub(super) reported: Moment,
+    /// Its high watermark was seen to move.
+    pub(super) has_grown: bool,
     /// [`Partition::end`] over time. Statistics leave it empty.
     pub ends: Track,
     /// The time from producing a record to fetching it, if both were captured.
@@ -121,6 +125,15 @@ impl Partition {
         self.last_stable_offset == Some(offset) && self.high_watermark > Some(offset)
     }
 
+    /// Whether its log may get offsets that no Produce response shows: the marker of an open transaction, records with
+    /// `acks=0`, or those of a producer outside of the capture.
+    pub(super) fn may_grow_unseen(&self) -> bool {
+        if self.carried.transactional {
+            return self.last_stable_offset != self.end();
+        }
+        self.carried.produced && self.acknowledged < self.high_watermark.max(Some(Offset::ZERO))
+    }
+
     /// The offset up to which consumers of any isolation level can read.
     pub(super) fn readable_end(&self) -> Option<Offset> {
         self.last_stable_offset.or(self.high_watermark)
@@ -139,7 +152,7 @@ impl Partition {
         if is_leader {
             self.leader = Some(response.broker);
         }
-        self.reported = response.time;
+        self.reported = Moment::of(response);
         let listener = if response.is_replication { &mut self.follower_listener } else { &mut self.client_listener };
         self.has_other_server |= listener.is_some_and(|known| known != response.broker);
         *listener = Some(response.broker);
@@ -182,17 +195,19 @@ impl Partition {
         }
     }
 
-    pub(super) fn report_watermark(&mut self, watermark: Offset, time: Time) {
+    pub(super) fn report_watermark(&mut self, watermark: Offset, response: &Observation<'_>) {
+        let time = response.time;
+        self.has_grown |= self.high_watermark.is_some_and(|known| known < watermark);
         self.high_watermark = Some(watermark);
-        self.reported = time;
+        self.reported = Moment::of(response);
         self.oldest_unreplicated.take_if(|records| records.end <= watermark);
         let is_held = self.oldest_unreplicated.is_some_and(|records| time - records.since >= MAX_REPLICATION);
         self.watermark_held = is_held.then_some(time);
     }
 
-    pub(super) fn report_stable_offset(&mut self, offset: Offset, time: Time) {
+    pub(super) fn report_stable_offset(&mut self, offset: Offset, response: &Observation<'_>) {
         self.last_stable_offset = Some(offset);
-        self.reported = time;
+        self.reported = Moment::of(response);
     }
 
     /// Notes where the log ended before a write, unless an earlier end is known.
@@ -219,7 +234,8 @@ impl Partition {
         self.served.absorb(&later.served);
         self.markers.absorb(&later.markers);
         self.watermark_held = self.watermark_held.max(later.watermark_held);
-        self.reported = self.reported.max(later.reported);
+        self.reported = max_by_key(self.reported, later.reported, |moment| moment.time);
+        self.has_grown |= later.has_grown;
         self.volume.absorb(&later.volume);
         self.carried.add(later.carried);
         self.broker = later.broker.or(self.broker);

@@ -221,7 +221,7 @@ impl Reading {
         let news = self.group_news(fetch, data, start);
         let is_continued = self.position == Some(start);
         match self.position.replace(end) {
-            None => self.begin(fetch, start..end, news),
+            None => self.begin(fetch, data.row, start..end, news),
             Some(position) if start < position => self.move_back(response, data.row, start..position, news),
             Some(position) if start > position => self.move_forward(response, data.row, position..start, news),
             Some(_) => {}
@@ -289,7 +289,7 @@ impl Reading {
     }
 
     /// Notes the first response with records.
-    fn begin(&mut self, fetch: &FetchExchange<'_, '_>, offsets: Range<Offset>, news: GroupNews) {
+    fn begin(&mut self, fetch: &FetchExchange<'_, '_>, row: Row<'_, '_>, offsets: Range<Offset>, news: GroupNews) {
         self.first_response = Some(fetch.response.reference());
         self.resumed = news.lookup;
         if self.start.is_some() {
@@ -298,7 +298,10 @@ impl Reading {
         // No request has named the partition, so its session is older than the capture.
         let message = fetch.request.unwrap_or(fetch.response).reference();
         self.start = Some(FetchStart { offset: offsets.start, message });
-        if fetch.previous_response.is_some() && self.end == Some(offsets.end) {
+        // With `read_committed`, records come when their transaction ends, however old they are.
+        let may_have_been_hidden =
+            fetch.is_read_committed && row.batches().first().is_some_and(|batch| batch.transaction.is_some());
+        if fetch.previous_response.is_some() && self.end == Some(offsets.end) && !may_have_been_hidden {
             self.fresh_from = Some(offsets.start);
         }
     }

@@ -280,7 +280,7 @@ impl Sessions {
 }
 
 /// Whether a request shows all partitions. Epoch 0 opens a session, and -1 does without one.
-fn is_full(request: &Observation<'_>) -> bool {
+pub(super) fn is_full(request: &Observation<'_>) -> bool {
     request.is_decoded && request.top().int(Field::SessionEpoch).is_none_or(|epoch| epoch <= 0)
 }
 

@@ -1,9 +1,12 @@
 //! How exchanges show the end of a transaction. Transactions, their offsets and their records all go by this.
 
+use kafkascope_base::duration::Duration;
+use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::exchange::Exchange;
 
+use super::transaction::ProducerEpoch;
 use crate::observation::{Batch, Field, Observation, Row};
 
 /// A transaction of a producer has ended, if it had one.
@@ -16,6 +19,8 @@ pub(crate) struct Ending {
     pub epoch: i64,
     pub is_commit: bool,
     pub sign: Sign,
+    /// The timestamp of a fetched marker, by the clock of its broker.
+    pub written: Option<Time>,
 }
 
 /// The kind of message that shows the end.
@@ -38,6 +43,7 @@ pub(crate) struct TransactionMarker {
     pub producer: i64,
     pub epoch: i16,
     pub is_commit: bool,
+    written: Option<Time>,
 }
 
 impl TransactionMarker {
@@ -52,7 +58,8 @@ impl TransactionMarker {
             _ => return None,
         };
         let (producer, epoch) = batch.transaction?;
-        Some(Self { producer, epoch, is_commit })
+        let written = batch.timestamps.map(|(_, latest)| Time::default() + Duration::from_milliseconds(latest));
+        Some(Self { producer, epoch, is_commit, written })
     }
 }
 
@@ -81,15 +88,22 @@ pub(crate) fn endings(exchange: &Exchange<Observation<'_>>) -> Vec<Ending> {
 }
 
 impl Ending {
+    /// When a fetched marker was written, if it is that of the transaction with this epoch. Later epochs are those of later
+    /// transactions, and so may be the same one.
+    pub(super) fn decided(self, transaction: ProducerEpoch) -> Option<Time> {
+        let is_own = self.producer == transaction.id && self.epoch == transaction.epoch.saturating_add(1);
+        if is_own { self.written } else { None }
+    }
+
     fn read(cluster: ClusterKey, row: Row<'_, '_>, sign: Sign) -> Option<Self> {
         let producer = row.int(Field::ProducerId)?;
         let epoch = row.int(Field::ProducerEpoch)?;
-        Some(Self { cluster, producer, epoch, is_commit: is_commit(row), sign })
+        Some(Self { cluster, producer, epoch, is_commit: is_commit(row), sign, written: None })
     }
 
     fn fetched(cluster: ClusterKey, marker: TransactionMarker) -> Self {
-        let TransactionMarker { producer, epoch, is_commit } = marker;
-        Self { cluster, producer, epoch: epoch.into(), is_commit, sign: Sign::FetchedMarker }
+        let TransactionMarker { producer, epoch, is_commit, written } = marker;
+        Self { cluster, producer, epoch: epoch.into(), is_commit, sign: Sign::FetchedMarker, written }
     }
 }
 

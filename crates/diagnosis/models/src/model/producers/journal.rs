@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 
 use foldhash::HashSet;
 use kafkascope_base::bounded::Table;
-use kafkascope_base::duration::Duration;
+use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::ApiKey;
 
-use super::transaction::{ProducerEpoch, Transaction, TransactionOutcome};
+use super::transaction::{OpenTime, ProducerEpoch, Transaction, TransactionOutcome};
 use crate::observation::{Field, Instance, Observation, Place, Reference, Symbol, Symbols};
 
 const MAX_ENTRIES: usize = 1 << 16;
@@ -39,8 +39,8 @@ pub struct JournalEntry {
     pub places: BTreeSet<Place>,
     /// Records that brokers have acknowledged.
     pub records: u64,
-    /// `None` unless it has ended at a known time.
-    pub duration: Option<Duration>,
+    /// `None` unless the capture shows that it has ended.
+    pub open_time: Option<OpenTime>,
     pub outcome: Option<TransactionOutcome>,
     /// One of its messages matches the filter.
     pub is_selected: bool,
@@ -68,10 +68,10 @@ impl JournalEntry {
             return;
         }
         let earlier_by = self.first.time - first.time;
-        if let Some(duration) = &mut self.duration {
-            *duration += earlier_by;
+        if let Some(open_time) = self.open_time {
+            self.open_time = Some(open_time.longer_by(earlier_by));
         } else if self.has_only_end() {
-            self.duration = Some(earlier_by);
+            self.open_time = Some(OpenTime::exactly(earlier_by));
         }
         self.first = first;
     }
@@ -143,7 +143,7 @@ impl Journal {
             has_start,
             places: BTreeSet::new(),
             records: 0,
-            duration: None,
+            open_time: None,
             outcome: None,
             is_selected: request.is_match,
         });
@@ -177,12 +177,23 @@ impl Journal {
     }
 
     /// Copies the outcome of a transaction that `message` has ended.
-    pub(super) fn end(&mut self, transaction: &Transaction, duration: Duration, message: &Observation<'_>) {
+    pub(super) fn end(&mut self, transaction: &Transaction, open_time: OpenTime, message: &Observation<'_>) {
         let Some(entry) = self.entry(transaction.entry) else { return };
         entry.is_selected |= message.is_match && message.key == Some(ApiKey::END_TXN);
         entry.outcome = transaction.outcome;
         if transaction.outcome.is_some() {
-            entry.duration = Some(duration);
+            entry.open_time = Some(open_time);
+        }
+    }
+
+    /// Replaces the bounds of a duration by the time in the transaction's marker, if that lies between them.
+    pub(super) fn date_end(&mut self, position: Option<usize>, time: Time) {
+        let Some(entry) = self.entry(position) else { return };
+        let duration = time - entry.first.time;
+        if let Some(known) = &mut entry.open_time
+            && known.most.is_some_and(|most| (known.least..most).contains(&duration))
+        {
+            *known = OpenTime { has_timed_out: known.has_timed_out, ..OpenTime::exactly(duration) };
         }
     }
 

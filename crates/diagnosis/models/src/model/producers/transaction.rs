@@ -2,6 +2,7 @@
 
 use arrayvec::ArrayVec;
 use kafkascope_base::duration::Duration;
+use kafkascope_base::measured::Measured;
 use kafkascope_base::time::Time;
 
 use crate::model::{Silence, Tally};
@@ -21,6 +22,8 @@ pub struct Transaction {
     pub reconnection: Option<Silence>,
     /// `transaction.timeout.ms`, if the producer registered during the capture.
     pub timeout: Option<Duration>,
+    /// The capture has its coordinator, and the end of the transaction before.
+    pub(crate) has_start: bool,
     /// Its position in the journal.
     pub(crate) entry: Option<usize>,
     pub(super) producer: Option<ProducerEpoch>,
@@ -35,13 +38,17 @@ pub struct ProducerEpoch {
     pub epoch: i64,
 }
 
-/// When a transaction has ended.
+/// When the outcome of a transaction was decided.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum TransactionEnd {
-    /// A request of its producer or coordinator ended it at this time.
+    /// A request of its producer or coordinator ended it at this time, or its marker says so.
     At(Time),
-    /// It ended at this time, unless it had timed out: a successor registered, or a request was refused.
-    By(Time),
+    /// It ended at this time, unless it had timed out.
+    AtOrTimeout(Time),
+    /// It had ended by this time, when its producer or a consumer found out.
+    Before(Time),
+    /// Nothing had ended it by this time, unless it had timed out. Its end wasn't captured.
+    After(Time),
     /// Later messages show that its end wasn't captured.
     Unseen,
 }
@@ -64,12 +71,35 @@ pub enum Ender {
     Coordinator,
 }
 
-/// How long a transaction was open, as far as the capture shows.
+/// How long a transaction was open since its first captured request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct OpenTime {
-    pub duration: Duration,
-    /// Its timeout has passed, and the duration is a lower bound.
+    /// For this long it was certainly open.
+    pub least: Duration,
+    /// After this time it had ended. `None` if the capture doesn't show that.
+    pub most: Option<Duration>,
+    /// It has outlasted its timeout.
     pub has_timed_out: bool,
+}
+
+impl OpenTime {
+    /// Its duration. Unless the capture `has_start` of the transaction, only a lower bound is known.
+    pub fn duration(self, has_start: bool) -> Measured<Duration> {
+        match self.most {
+            Some(most) if has_start && most == self.least => Measured::exact(most),
+            Some(most) if has_start => Measured::at_most(most),
+            _ => Measured::at_least(self.least),
+        }
+    }
+
+    pub(super) fn exactly(duration: Duration) -> Self {
+        Self { least: duration, most: Some(duration), has_timed_out: false }
+    }
+
+    /// The same transaction, counted from an earlier request.
+    pub(super) fn longer_by(self, extra: Duration) -> Self {
+        Self { least: self.least + extra, most: self.most.map(|most| most + extra), ..self }
+    }
 }
 
 impl ProducerEpoch {
@@ -86,17 +116,32 @@ impl Transaction {
     /// The time until its end or, if it is still open, until `now`.
     pub fn open_time(&self, now: Time) -> OpenTime {
         let active = self.requests.duration();
-        let age = match self.end {
-            Some(TransactionEnd::At(end)) => return OpenTime { duration: self.age_at(end), has_timed_out: false },
-            Some(TransactionEnd::Unseen) => return OpenTime { duration: active, has_timed_out: false },
-            Some(TransactionEnd::By(end)) => self.age_at(end),
-            None => self.age_at(now),
+        let known = match self.end.unwrap_or(TransactionEnd::After(now)) {
+            TransactionEnd::At(end) => {
+                let age = self.age_at(end);
+                let is_forced = self.outcome == Some(TransactionOutcome::Aborted(Some(Ender::Coordinator)));
+                let has_timed_out = is_forced && self.timeout.is_some_and(|timeout| timeout < age);
+                return OpenTime { has_timed_out, ..OpenTime::exactly(age) };
+            }
+            TransactionEnd::Unseen => return OpenTime { least: active, most: None, has_timed_out: false },
+            TransactionEnd::AtOrTimeout(end) => OpenTime::exactly(self.age_at(end)),
+            TransactionEnd::Before(end) => {
+                OpenTime { least: active, most: Some(self.age_at(end)), has_timed_out: false }
+            }
+            TransactionEnd::After(time) => OpenTime { least: self.age_at(time), most: None, has_timed_out: false },
         };
         match self.timeout {
             // The coordinator aborts it some time after its timeout, without telling the producer.
-            Some(timeout) if timeout < age => OpenTime { duration: timeout.max(active), has_timed_out: true },
-            _ => OpenTime { duration: age, has_timed_out: false },
+            Some(timeout) if timeout < known.most.unwrap_or(known.least) => {
+                OpenTime { least: timeout.max(active), has_timed_out: true, ..known }
+            }
+            _ => known,
         }
+    }
+
+    /// Whether the time in a marker can be that of its end. The broker's clock may differ from that of the capture.
+    pub(super) fn may_end_at(&self, time: Time, fetched: Time) -> bool {
+        self.requests.times.is_some_and(|(_, last_request)| (last_request..=fetched).contains(&time))
     }
 
     /// Orders transactions by their length, but a longer one must not hide the one that a filter asks for.

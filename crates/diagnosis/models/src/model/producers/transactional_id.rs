@@ -218,7 +218,7 @@ impl TransactionalId {
                 Effect::Work
             }
             (_, Some(NOT_COORDINATOR)) if call.is_to_coordinator() => {
-                let closing = Closing { end: TransactionEnd::By(request.time), outcome: None, is_cited: true };
+                let closing = Closing { end: TransactionEnd::After(request.time), outcome: None, is_cited: true };
                 self.close(closing, request, journal);
                 self.has_coordinator_moved = true;
                 Effect::Other
@@ -233,7 +233,10 @@ impl TransactionalId {
     pub(super) fn end_by_marker(&mut self, ending: Ending, message: &Observation<'_>, journal: &mut Journal) -> Effect {
         let end = match ending.sign {
             Sign::Marker => TransactionEnd::At(message.time),
-            Sign::FetchedMarker => TransactionEnd::By(message.time),
+            Sign::FetchedMarker => {
+                self.date_forced_abort(ending, journal);
+                self.end_in_marker(ending, message)
+            }
             // These requests name the transactional id, so they were added as calls.
             Sign::Request | Sign::NewEpoch => return Effect::Other,
         };
@@ -250,6 +253,23 @@ impl TransactionalId {
         };
         let was_open = self.close(Closing { end, outcome: Some(outcome), is_cited: false }, message, journal);
         if was_open && outcome == Aborted(Some(Ender::Coordinator)) { Effect::ForcedAbort } else { Effect::Other }
+    }
+
+    fn end_in_marker(&self, marker: Ending, response: &Observation<'_>) -> TransactionEnd {
+        if let Some(open) = &self.open
+            && let Some(time) = open.producer.and_then(|producer| marker.decided(producer))
+            && open.may_end_at(time, response.time)
+        {
+            return TransactionEnd::At(time);
+        }
+        TransactionEnd::Before(response.time)
+    }
+
+    /// A consumer may get the marker of a transaction after its producer has found out that it is gone.
+    fn date_forced_abort(&self, marker: Ending, journal: &mut Journal) {
+        if let Some(time) = self.previous.producer.and_then(|producer| marker.decided(producer)) {
+            journal.date_end(self.previous.entry, time);
+        }
     }
 
     fn is_marker_of_open(&self, marker: Ending) -> bool {
@@ -301,15 +321,28 @@ impl TransactionalId {
         self.timeout = timeout.filter(|timeout| timeout.is_positive());
 
         let ender = if is_new_producer { Ender::Successor } else { Ender::Producer };
-        self.force_abort(TransactionEnd::By(request.time), Some(ender), request, journal)
+        // A coordinator that had nothing left to abort answers at once, and the timeout tells whether that is likely.
+        let has_timeout = self.open.as_ref().is_some_and(|open| open.timeout.is_some());
+        let end = if call.refusal.is_some() {
+            TransactionEnd::At(request.time)
+        } else if has_timeout {
+            TransactionEnd::AtOrTimeout(request.time)
+        } else {
+            TransactionEnd::Before(request.time)
+        };
+        self.force_abort(end, Some(ender), request, journal)
     }
 
     /// Adds an `EndTxn` request that wasn't refused.
     fn end_by_request(&mut self, call: &Call<'_, '_>, coverage: &Coverage, journal: &mut Journal) {
         let request = call.request;
         let is_commit = is_commit(request.top());
-        // Coordinators accept an abort also if they have aborted the transaction themselves.
-        let end = if is_commit { TransactionEnd::At(request.time) } else { TransactionEnd::By(request.time) };
+        let end = match call.response {
+            None => TransactionEnd::After(request.time),
+            Some(_) if is_commit => TransactionEnd::At(request.time),
+            // Coordinators accept an abort also if they have aborted the transaction themselves.
+            Some(_) => TransactionEnd::AtOrTimeout(request.time),
+        };
         let outcome = match call.response {
             None => Unconfirmed,
             Some(_) if is_commit => Committed,
@@ -337,10 +370,9 @@ impl TransactionalId {
             return Effect::Other;
         }
         let time = call.request.time;
-        let end = if self.timeout.is_some() { TransactionEnd::By(time) } else { TransactionEnd::Unseen };
         // A successor outside of the capture causes the same errors as a timeout.
         let ender = open.open_time(time).has_timed_out.then_some(Ender::Coordinator);
-        self.force_abort(end, ender, call.request, journal)
+        self.force_abort(TransactionEnd::Before(time), ender, call.request, journal)
     }
 
     fn force_abort(
@@ -387,6 +419,7 @@ impl TransactionalId {
             outcome: None,
             reconnection: None,
             timeout: self.timeout,
+            has_start,
             entry: journal.begin(call.request, call.producer, has_start),
             producer: call.producer,
             end: None,
@@ -409,25 +442,25 @@ impl TransactionalId {
         self.previous.entry = ended.entry;
 
         ended.end = Some(closing.end);
+        ended.outcome = closing.outcome;
         let open_time = ended.open_time(message.time);
-        ended.outcome = match closing.outcome {
-            // The coordinator may have got there first.
-            Some(Aborted(Some(Ender::Producer | Ender::Successor))) if open_time.has_timed_out => Some(Aborted(None)),
-            outcome => outcome,
-        };
-        journal.end(&ended, open_time.duration, message);
+        // The coordinator may have got there first.
+        if open_time.has_timed_out && matches!(ended.outcome, Some(Aborted(Some(Ender::Producer | Ender::Successor)))) {
+            ended.outcome = Some(Aborted(None));
+        }
+        journal.end(&ended, open_time, message);
         if closing.is_cited {
             ended.cite_end(message);
         }
 
         if ended.outcome == Some(Aborted(Some(Ender::Coordinator)))
             && let (Some(producer), Some(timeout)) = (ended.producer, ended.timeout)
-            && open_time.duration >= timeout
+            && open_time.least >= timeout
         {
             self.last_timed_out = Some(TimedOut { producer, timeout });
         }
         if ended.outcome == Some(Committed) {
-            self.longest_committed = self.longest_committed.max(open_time.duration);
+            self.longest_committed = self.longest_committed.max(open_time.least);
         }
         if self.longest_ended.as_ref().is_none_or(|longest| longest.rank(message.time) < ended.rank(message.time)) {
             self.longest_ended = Some(ended);

@@ -1,11 +1,13 @@
 //! The figures of a topic that may stand side by side, because they cover the same partitions.
 
+use kafkascope_base::measured::Measured;
+
 use super::flow::Flow;
 use super::inflow::Inflow;
 use super::outflow::Outflow;
 use super::progress::{Progress, Stage};
-use crate::model::Offset;
-use crate::scene::{Behind, Count, Offsets};
+use crate::model::{Offset, sum_of_lags};
+use crate::scene::{Count, Offsets};
 
 /// What was written, fetched and committed in the time of the capture, and the lag at its end. It can only be made from one
 /// list of partitions, so no figure covers more of the topic than another.
@@ -31,7 +33,8 @@ pub struct Balance {
 /// The sum of a lag in some partitions.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct TotalLag {
-    pub offsets: Option<Count<Behind>>,
+    /// `None` for a lower bound of 0, which says nothing.
+    pub offsets: Option<Measured<u64>>,
     /// It was 0 in each of them when that was last seen. `offsets` is `None` if the logs may have grown since.
     pub was_zero: bool,
 }
@@ -43,10 +46,10 @@ impl TotalLag {
         let counted = || {
             each().filter(|(progress, stage)| progress.lag_at(*stage).is_some() || progress.end != Some(Offset::ZERO))
         };
+        let lags = || counted().map(|(progress, stage)| progress.lag_at(stage));
         Self {
-            offsets: Count::sum(counted().map(|(progress, stage)| progress.total_lag(stage))),
-            was_zero: counted().next().is_some()
-                && counted().all(|(progress, stage)| progress.lag_at(stage) == Some(0)),
+            offsets: sum_of_lags(lags()).filter(|sum| *sum != Measured::at_least(0)),
+            was_zero: lags().next().is_some() && lags().all(|lag| lag.is_some_and(|lag| lag.value == 0)),
         }
     }
 }
@@ -55,7 +58,9 @@ impl TotalLag {
 /// that for a partition with records.
 pub fn needs_fetch_lag(partitions: &[&Progress<'_>]) -> bool {
     let has_only_fetch_lag = |progress: &&Progress<'_>| {
-        progress.reader.lag.is_none() && progress.fetch_lag.is_some() && progress.end != Some(Offset::ZERO)
+        progress.lag_at(Stage::Committed).is_none()
+            && progress.lag_at(Stage::Fetched).is_some()
+            && progress.end != Some(Offset::ZERO)
     };
     partitions.iter().all(|progress| progress.reader.committers().is_empty())
         || partitions.iter().any(has_only_fetch_lag)
@@ -111,7 +116,7 @@ impl Balance {
     }
 
     /// The fetch lag, if it adds to the lag.
-    pub fn notable_fetch_lag(&self) -> Option<Count<Behind>> {
+    pub fn notable_fetch_lag(&self) -> Option<Measured<u64>> {
         if self.needs_fetch_lag { self.fetch_lag.offsets } else { None }
     }
 

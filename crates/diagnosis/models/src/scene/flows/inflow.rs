@@ -9,8 +9,8 @@ use std::ops::Range;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 
-use super::periods::{EDGE, Period, hull, per_second};
-use crate::model::{Fate, Models, Offset, Partition, SessionReading, Tenure, length};
+use super::periods::{Period, hull, per_second};
+use crate::model::{EDGE, Fate, Models, Offset, Partition, SessionReading, Tenure, length};
 use crate::observation::{Place, Shape};
 use crate::scene::{Account, Count, Offsets, Reader, Written};
 
@@ -27,7 +27,7 @@ pub struct Inflow<'a> {
     pub written: Option<Growth>,
     /// `written` is all of its growth in the time of the capture.
     is_whole: bool,
-    /// The capture would show if the log had grown until its last moments, so the lag at its end is known.
+    /// The capture would show if the log had grown until its last moments.
     pub(super) has_final_end: bool,
     /// The combined shape of the batches that clients have sent and fetched.
     pub shape: Shape,
@@ -89,7 +89,9 @@ impl<'a> Inflow<'a> {
             let records_per_second = records.map(|records| per_second(records, end - start));
             inflow.written = Some(Growth { offsets, records_per_second });
         }
-        let is_all_sent = sent.is_some() && sent >= advance && inflow.has_all_requests(models);
+        // No producer sends the markers of its transactions.
+        let has_markers = partition.is_some_and(Partition::is_transactional);
+        let is_all_sent = sent.is_some() && sent >= advance && !has_markers && inflow.has_all_requests(models);
         let known = inflow.period_of_known_end(models, periods);
         let has_initial_end = inflow.was_empty() || known.is_some_and(|(from, _)| from - capture_start <= EDGE);
         inflow.has_final_end = is_all_sent || known.is_some_and(|(_, until)| capture_end - until <= EDGE);
@@ -227,9 +229,12 @@ fn waiting_period(
     if session.reading.backlog() != Some(0) || session.has_gap {
         return None;
     }
-    // A fetch session from before the capture only names a partition once that has records.
+    // A fetch session from before the capture only names a partition once that has changed. Its earlier end is only known
+    // if the consumer then gets all that is new.
     let is_assigned = reader.tenure.is_some_and(Tenure::is_assigned);
     let began_in_capture = is_assigned || models.connections.get(session.connection)?.has_start();
-    let start = if began_in_capture { session.reading.start?.message.time } else { capture_start };
-    Some((start, session.polled))
+    if !began_in_capture && session.reading.fresh_from.is_some() {
+        return Some((capture_start, session.polled));
+    }
+    Some((session.reading.start?.message.time, session.polled))
 }

@@ -2,11 +2,12 @@
 
 use foldhash::fast::RandomState;
 use indexmap::IndexSet;
+use kafkascope_base::measured::Measured;
 use kafkascope_base::time::Time;
 
 use super::periods::per_second;
 use super::progress::Progress;
-use crate::model::{Track, length};
+use crate::model::{Track, length, sum_of_lags};
 use crate::observation::{Instance, Symbol};
 use crate::scene::Count;
 
@@ -19,13 +20,6 @@ pub struct Outflow<'a> {
     pub group: Option<Symbol>,
     pub clients: IndexSet<Instance, RandomState>,
     pub partitions: Vec<Progress<'a>>,
-}
-
-/// The total lag of the partitions for which it is known, and their number.
-#[derive(Debug, Clone, Copy)]
-pub struct KnownLag {
-    pub offsets: u64,
-    pub partitions: u64,
 }
 
 impl<'a> Outflow<'a> {
@@ -61,9 +55,9 @@ impl<'a> Outflow<'a> {
         commit_rate(&self.comparable().collect::<Vec<_>>(), period)
     }
 
-    pub fn lag(&self) -> Option<KnownLag> {
-        let lags = || self.partitions.iter().filter_map(|progress| progress.lag);
-        Some(KnownLag { offsets: lags().reduce(u64::saturating_add)?, partitions: lags().count() as u64 })
+    /// The sum of [`Progress::lag`].
+    pub fn lag(&self) -> Option<Measured<u64>> {
+        sum_of_lags(self.partitions.iter().map(Progress::lag))
     }
 }
 

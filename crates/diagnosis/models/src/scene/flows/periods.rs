@@ -3,10 +3,6 @@
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 
-/// What happens this near an end of the capture counts as being at that end. It is a margin for the wait of a fetch
-/// (500 ms in Java), and for the lookups of a starting client.
-pub(super) const EDGE: Duration = Duration::from_seconds(2);
-
 /// A start and an end.
 pub(super) type Period = (Time, Time);
 

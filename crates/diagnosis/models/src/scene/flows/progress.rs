@@ -1,17 +1,17 @@
 //! How far a reader has got in a partition, compared with what was written to it.
 
 use kafkascope_base::duration::Duration;
+use kafkascope_base::measured::Measured;
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 
 use super::inflow::Inflow;
-use super::periods::EDGE;
 use crate::model::{
-    Committed, GroupProtocol, Landmark, MAX_OVERTAKING, Models, Offset, Partition, Point, SessionReading, Tally,
+    Committed, EDGE, GroupProtocol, Landmark, MAX_OVERTAKING, Models, Offset, Partition, Point, SessionReading, Tally,
     Tenure, length,
 };
 use crate::observation::{Instance, Place, Shape, Symbol};
-use crate::scene::{Behind, Count, Description, Gap, Offsets, Reader};
+use crate::scene::{Count, Description, Gap, Offsets, Reader};
 
 /// A lag in a Fetch response says little once the log has grown for this long.
 const OUTDATED: Duration = Duration::from_seconds(10);
@@ -31,18 +31,19 @@ pub struct Progress<'a> {
     pub position: Option<Offset>,
     /// Offsets that it got, each once. `None` if no fetch is known to be its own.
     pub fetched: Option<u64>,
-    /// The one of its two lags that [`Progress::lag_stage`] chooses. Text for people takes [`Progress::lag_at`].
-    pub lag: Option<u64>,
+    /// The offsets from its group's commit to the end of the log.
+    group_lag: Option<Measured<u64>>,
     /// The offsets from its position to the end of the log. `None` if its fetches fail.
-    pub fetch_lag: Option<u64>,
+    fetch_lag: Option<Measured<u64>>,
     pub stall: Option<Stall>,
     /// When the end of the log was last seen to move.
     pub grown: Option<Time>,
     /// Only its commits name the topic, and its consumers fetch a topic that is only known by id, which may be this one.
     pub may_be_fetched_by_id: bool,
-    /// The log may be longer than the capture shows: its end was last seen some time ago, or is the high watermark of a
-    /// follower.
-    may_have_later_end: bool,
+    /// The end of the log may be the high watermark of a follower, which is behind that of the leader.
+    may_read_follower: bool,
+    /// The capture would show if its group had committed another offset.
+    has_last_commit: bool,
     /// Some of its offsets are transaction markers.
     is_transactional: bool,
     /// Members of its group outside of the capture may have had the partition for some of the time.
@@ -107,12 +108,15 @@ impl<'a> Progress<'a> {
             end: inflow.partition.and_then(Partition::end),
             position: reader.stuck_at.or(last_position),
             fetched: fetched_offsets(reader),
-            lag: None,
+            group_lag: None,
             fetch_lag: None,
             stall: None,
             grown: inflow.partition.and_then(|partition| partition.ends.moved),
             may_be_fetched_by_id: false,
-            may_have_later_end: !inflow.has_final_end || may_read_follower(description, inflow, reader),
+            may_read_follower: may_read_follower(description, inflow, reader),
+            has_last_commit: reader
+                .group
+                .is_some_and(|group| description.models.partitions.has_last_commit(group, inflow.place)),
             is_transactional: inflow.partition.is_some_and(Partition::is_transactional),
             may_have_other_holders: handed_on.is_some() || is_taken_over(description.models, reader),
             has_commit_beyond_log: has_commit_beyond_log(inflow, reader),
@@ -123,22 +127,35 @@ impl<'a> Progress<'a> {
 
     /// Computes the lags at the end of the capture, once the stall is known.
     pub(super) fn add_lags(&mut self, inflow: &Inflow<'_>) {
-        self.fetch_lag = self.final_fetch_lag(inflow);
-        self.lag = self.lag_at(self.lag_stage());
+        self.group_lag = self.reader.lag;
+        if self.may_read_follower {
+            self.group_lag = self.group_lag.and_then(Measured::minimum).map(Measured::at_least);
+        }
+        self.fetch_lag = self.final_fetch_lag(inflow).map(|lag| {
+            // The fetch lag is that in its last response, and the log may have grown since.
+            let unfetched = self.position.zip(self.end).map_or(0, |(position, end)| length(&(position..end)));
+            let is_exact = inflow.has_final_end && !self.may_read_follower && unfetched <= lag;
+            if is_exact { Measured::exact(lag) } else { Measured::at_least(lag) }
+        });
+    }
+
+    /// The one of its two lags that [`Progress::lag_stage`] chooses. Text for people takes [`Progress::lag_at`].
+    pub fn lag(&self) -> Option<Measured<u64>> {
+        self.lag_at(self.lag_stage())
     }
 
     /// The offsets from its group's commit, or from its position, to the end of the log.
-    pub fn lag_at(&self, stage: Stage) -> Option<u64> {
+    pub fn lag_at(&self, stage: Stage) -> Option<Measured<u64>> {
         match stage {
             Stage::Fetched => self.fetch_lag,
-            Stage::Committed => self.reader.lag,
+            Stage::Committed => self.group_lag,
         }
     }
 
     /// The stage that says most about how far it is: its commits or, if the capture has none, its fetches.
     pub fn lag_stage(&self) -> Stage {
         let only_fetches = self.reader.fetched.is_some() && self.reader.committers().is_empty();
-        if only_fetches || self.reader.lag.is_none() { Stage::Fetched } else { Stage::Committed }
+        if only_fetches || self.group_lag.is_none() { Stage::Fetched } else { Stage::Committed }
     }
 
     /// Where the fetch lag counts from. A consumer that reads ahead and keeps going back is where it returns to.
@@ -152,7 +169,9 @@ impl<'a> Progress<'a> {
     }
 
     fn final_fetch_lag(&self, inflow: &Inflow<'_>) -> Option<u64> {
-        if self.reader.is_topic_gone || self.latest()?.reading.is_failing {
+        // Its last position says nothing about the member that has the partition now, or about a group that starts over.
+        let is_past = self.handed_on.is_some() || self.reader.committed.is_some_and(|committed| committed.is_deleted);
+        if is_past || self.reader.is_topic_gone || self.latest()?.reading.is_failing {
             return None;
         }
         if let Some(Stall { stage: Stage::Fetched, offsets: Some(waiting), .. }) = self.stall {
@@ -194,8 +213,11 @@ impl<'a> Progress<'a> {
     }
 
     pub(super) fn total_fetched(&self) -> Option<Count<Offsets>> {
-        let is_exact =
-            self.reader.gap.is_none() && !self.has_advanced_before_fetching() && !self.may_have_other_holders;
+        let has_unseen_step = self.reader.committed.is_some_and(|committed| committed.has_unseen_step);
+        let is_exact = self.reader.gap.is_none()
+            && !self.has_advanced_before_fetching()
+            && !self.may_have_other_holders
+            && !has_unseen_step;
         Count::new(self.fetched?, is_exact)
     }
 
@@ -207,22 +229,17 @@ impl<'a> Progress<'a> {
     }
 
     /// The first commit in a capture only shows where the group is. How far it moved the group is known if the capture has the
-    /// lookup of the previous offset, or the fetches that led up to it.
+    /// lookup of the previous offset, or all that the group has fetched before. Any other first fetch may be ahead of that
+    /// offset.
     pub fn total_committed(&self) -> Option<Count<Offsets>> {
         let committed = self.reader.committed?;
-        let has_fetches = self.reader.gap.is_none() && self.start().is_some();
-        let has_beginning = committed.initial_lookup().is_some() || has_fetches;
-        let is_exact =
-            has_beginning && !committed.is_outdated && !self.may_have_other_holders && !self.has_commit_beyond_log;
+        let is_from_start =
+            self.reader.began.is_some() || self.start().is_some_and(|start| start.offset == Offset::ZERO);
+        let has_beginning = committed.initial_lookup().is_some() || is_from_start && self.reader.gap.is_none();
+        let has_end = self.has_last_commit || self.group_lag == Some(Measured::exact(0));
+        let has_all_steps = !committed.has_unseen_step && !self.may_have_other_holders && !self.has_commit_beyond_log;
+        let is_exact = has_beginning && has_end && has_all_steps;
         Count::new(self.reader.committed_offsets?, is_exact)
-    }
-
-    pub fn total_lag(&self, stage: Stage) -> Option<Count<Behind>> {
-        let lag = self.lag_at(stage)?;
-        // The fetch lag is that in its last response, and the log may have grown since.
-        let unfetched = self.position.zip(self.end).map_or(0, |(position, end)| length(&(position..end)));
-        let is_outdated = stage == Stage::Fetched && unfetched > lag;
-        Count::new(lag, !self.may_have_later_end && !is_outdated)
     }
 
     /// Whether its group's offset has moved on.

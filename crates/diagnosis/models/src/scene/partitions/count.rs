@@ -21,19 +21,11 @@ pub enum Records {}
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Offsets {}
 
-/// The offsets that a reader is behind at the end of the capture.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Behind {}
-
 impl Unit for Records {
     const NOUN: &'static str = "record";
 }
 
 impl Unit for Offsets {
-    const NOUN: &'static str = "offset";
-}
-
-impl Unit for Behind {
     const NOUN: &'static str = "offset";
 }
 

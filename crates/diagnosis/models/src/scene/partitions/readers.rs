@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use kafkascope_base::duration::Duration;
+use kafkascope_base::measured::Measured;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::attribution::{Attributed, Audience};
@@ -42,7 +43,7 @@ pub struct Reader<'m> {
     /// The high watermark at which it waits with all that it can get, although later records were acknowledged.
     pub held_at: Option<Offset>,
     /// Available offsets after its committed one.
-    pub lag: Option<u64>,
+    pub lag: Option<Measured<u64>>,
     /// Offsets that it could have fetched with its last response, counted from [`Reader::stuck_at`] if there is one.
     pub backlog: Option<u64>,
     /// Where it began, if the capture shows that.
@@ -60,6 +61,8 @@ pub struct Reader<'m> {
 
 #[derive(Debug, Clone, Copy)]
 pub struct Beginning {
+    /// The client that fetched first. Later members go on from its commits.
+    pub client: Instance,
     pub origin: Origin,
     /// The number of offsets that the log had before the first fetched one.
     pub earlier_offsets: u64,
@@ -148,15 +151,15 @@ impl<'m> Reader<'m> {
         Some(passed.len().saturating_add(passed.missing(self.first_step()?)))
     }
 
-    fn count_lag(&self, models: &Models, place: Place) -> Option<u64> {
+    fn count_lag(&self, models: &Models, place: Place) -> Option<Measured<u64>> {
         if self.is_topic_gone {
             return None;
         }
         let committed = self.committed?;
-        let lag = models.partitions.lag(place, committed)?;
+        let lag = models.partitions.lag(self.group?, place)?;
         Some(match self.held_at {
-            Some(watermark) => length(&(committed.offset..watermark)),
-            None => lag.unsigned_abs(),
+            Some(watermark) => Measured { value: length(&(committed.offset..watermark)), ..lag },
+            None => lag,
         })
     }
 
@@ -192,7 +195,7 @@ impl<'m> Reader<'m> {
             return None;
         };
         let earlier_offsets = u64::try_from(start.offset - session.reading.log_start?).ok()?;
-        Some(Beginning { origin, earlier_offsets })
+        Some(Beginning { client: session.peers.instance, origin, earlier_offsets })
     }
 
     /// Whether this is the first fetch of a client after it has learned that its group has no offset.
@@ -203,11 +206,13 @@ impl<'m> Reader<'m> {
         if reset.group.zip(self.group).is_some_and(|(looked_up, own)| looked_up != own) {
             return false;
         }
+        // The group may have lost its offsets later.
+        let Some(lookup) = reset.responses.first().filter(|lookup| *lookup <= fetch.message.time) else { return false };
         if [reset.earliest, reset.latest].contains(&Some(fetch.offset)) {
             return true;
         }
         // The partition may have been read at another broker before it came to this one.
-        let is_prompt = reset.responses.first().is_some_and(|lookup| fetch.message.time - lookup <= MAX_STARTUP);
+        let is_prompt = fetch.message.time - lookup <= MAX_STARTUP;
         is_prompt && !models.partitions.get(place).is_some_and(Partition::has_moved)
     }
 }

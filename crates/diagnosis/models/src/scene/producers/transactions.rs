@@ -3,9 +3,10 @@
 use foldhash::HashMap;
 use kafkascope_base::duration::Duration;
 use kafkascope_protocol::dissect::ClusterKey;
+use kafkascope_protocol::protocol::ApiKey;
 
 use crate::model::{Models, OpenTime, Transaction, TransactionalId, Watched, before_numbers};
-use crate::observation::Symbol;
+use crate::observation::{Instance, Symbol};
 
 /// The longest transaction of an id, or the one that its producer has abandoned.
 #[derive(Debug)]
@@ -13,6 +14,8 @@ pub struct LongestTransaction<'m> {
     pub id: Symbol,
     pub transaction: &'m Transaction,
     pub open: OpenTime,
+    /// The capture has its first write.
+    pub has_start: bool,
     /// If its producer has closed all connections without ending it: the period in which that producer was watched.
     pub abandoned: Option<Watched>,
     /// The duration of the longest transaction that its application has committed, under any of its ids.
@@ -66,7 +69,23 @@ fn longest_of_id<'m>(
     let ended = if abandoned.is_some() { None } else { id.longest_ended_transaction() };
     let candidates = ended.into_iter().chain(open).filter(|transaction| !may_have_ended_unseen(models, transaction));
     let transaction = candidates.max_by_key(|transaction| transaction.rank(now))?;
-    Some(LongestTransaction { id: name, transaction, open: transaction.open_time(now), abandoned, longest_committed })
+    let first_api = transaction.requests.citations.first().and_then(|first| first.key);
+    let has_start = transaction.has_start && !may_have_begun_elsewhere(models, transaction.instance, first_api);
+    Some(LongestTransaction {
+        id: name,
+        transaction,
+        open: transaction.open_time(now),
+        has_start,
+        abandoned,
+        longest_committed,
+    })
+}
+
+/// With `transaction.version=2` (KIP-890), a producer doesn't tell its coordinator that it begins a transaction. So the
+/// first write may have gone to a broker outside of the capture.
+pub(super) fn may_have_begun_elsewhere(models: &Models, producer: Instance, first_api: Option<ApiKey>) -> bool {
+    matches!(first_api, Some(ApiKey::PRODUCE | ApiKey::TXN_OFFSET_COMMIT))
+        && models.coverage.is_partly_seen(producer.host)
 }
 
 /// Whether the capture may have missed requests while the producer changed its connection to the coordinator.
