@@ -14,7 +14,7 @@ UNITS = SECONDS | {"B": 1, "KiB": 2**10, "MiB": 2**20, "GiB": 2**30}
 NUMBER = r"-?\d+(?:,\d{3})*(?:\.\d+)?"
 UNIT = "|".join(UNITS)
 QUANTITY = (
-    rf"(?<![\w.,-])(?:≥ |at least )?(?:none|{NUMBER}(?: (?:{UNIT})\b(?: \d+ (?:{UNIT})\b)?)?)(?: when last seen)?"
+    rf"(?<![\w.,-])(?:[≥≤] |at least |(?:(?<=lag )|(?<=lag: ))at most )?(?:none|{NUMBER}(?: (?:{UNIT})\b(?: \d+ (?:{UNIT})\b)?)?)(?: when last seen)?"
 )
 
 Subject = dict[str, Any]
@@ -27,6 +27,7 @@ class Printed:
     low: float
     high: float
     is_lower_bound: bool = False
+    is_upper_bound: bool = False
 
     @classmethod
     def count(cls, value: int, *, is_exact: bool = True) -> "Printed":
@@ -47,7 +48,9 @@ class Printed:
         digits, unit = terms[-1]
         step = 0 if unit in ("", "B") else UNITS[unit] / 10 ** len(digits.partition(".")[2])
         low, high = size - step / 2 - (TIME_RESOLUTION if unit in SECONDS else 0), size + step
-        return cls(-high, -low, is_lower_bound) if "-" in text else cls(low, high, is_lower_bound)
+        if "-" in text:
+            low, high = -high, -low
+        return cls(low, high, is_lower_bound, text.startswith(("≤", "at most")))
 
     def agrees_with(self, computed: float | list[float | None] | None) -> bool:
         """Compares with the value of a query, which may be a range. A range of fractions is that of a percentile."""
@@ -56,7 +59,7 @@ class Printed:
             return False
         if isinstance(computed, list) and isinstance(low, float):
             low, high = low - abs(low) * PERCENTILE_ERROR, high + abs(high) * PERCENTILE_ERROR
-        return self.low <= high and (self.is_lower_bound or low <= self.high)
+        return (self.is_upper_bound or self.low <= high) and (self.is_lower_bound or low <= self.high)
 
 
 @dataclass(frozen=True)

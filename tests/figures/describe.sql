@@ -325,7 +325,7 @@ WITH fetched AS (
     FROM own LEFT JOIN lags($figure, $group, $clients) USING (cluster, topic, partition)
 )
 SELECT [coalesce(sum(lag) FILTER (is_certain AND NOT is_contested), 0), sum(most)] AS lag,
-    bool_and(is_current) AS lag_is_exact, [count(*) FILTER (must_be_known AND NOT is_contested), count(lag)] AS known,
+    [count(*) FILTER (must_be_known AND NOT is_contested), count(lag)] AS known,
     [count(*) FILTER (NOT is_contested AND NOT may_be_twice) - count(lag) FILTER (NOT is_contested),
         count(*) - count(*) FILTER (must_be_known)] AS unknown
 FROM own_lags;
@@ -409,9 +409,10 @@ FROM spans;
 -- name: row_committed
 -- "Committed", in offsets: how far the commits moved, from the offset that was looked up or first fetched. If the
 -- request is missing, a consumer may have asked for a later offset than that at which its first batch begins.
+-- After a reset, the commits have passed at most all offsets between the lowest and the highest.
 WITH moves AS (
     SELECT partition, min(request) AS first_request, arg_min("offset", request) AS first,
-        arg_max("offset", request) AS last
+        arg_max("offset", request) AS last, min("offset") AS lowest, max("offset") AS highest
     FROM commits WHERE group_id = $group AND topic = $topic AND partition IN $partitions AND matches(cluster, $cluster)
     GROUP BY ALL
 ), starts AS (
@@ -426,12 +427,12 @@ WITH moves AS (
     FROM moves LEFT JOIN starts USING (partition)
 )
 SELECT [coalesce(sum(last - coalesce(looked_up, least(first, asked))), 0),
-    coalesce(sum(last - coalesce(looked_up, least(first, got))), 0)] AS offsets
+    coalesce(sum(highest - least(lowest, coalesce(looked_up, got))), 0)] AS offsets
 FROM steps;
 
 -- name: row_lag
--- "Lag" and "Fetch lag", in offsets, at the end of the capture. It is exact if the ends of the logs were known in the last 2 s.
-SELECT [sum(lag), sum(most)] AS offsets, bool_and(is_current) AS offsets_is_exact, offsets AS known_offsets
+-- "Lag" and "Fetch lag", in offsets, from the last captured commit or position. Whether that is exact, the broker judges.
+SELECT [sum(lag), sum(most)] AS offsets
 FROM lags($figure, $group, $clients) WHERE topic = $topic AND partition IN $partitions AND matches(cluster, $cluster);
 
 -- name: group_offset

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
@@ -45,7 +46,7 @@ READER = {
     "fetched": "reads.records",
     "fetched_again": "refetches.records",
     "committed": "group_offset.committed",
-    "lag": "row_lag.known_offsets",
+    "lag": "row_lag.offsets",
 }
 TOTALS = {"written": "row_written", "fetched": "row_fetched", "committed": "row_committed"}
 # The figure that each key of the totals has.
@@ -99,6 +100,8 @@ def keys(parent: Json | None, figures: dict[str, str], subject: Subject, path: s
     for key, figure in figures.items():
         if parent is not None and (value := parent[key]) is not None:
             printed = Printed.seconds(value / 1000) if "_ms" in key else Printed.count(value)
+            if bound := parent.get(f"{key}_bound"):
+                printed = replace(printed, is_lower_bound=bound == "at least", is_upper_bound=bound == "at most")
             query, column = figure.split(".")
             yield Claim(query, column, subject, printed, f"JSON {path}.{key} = {value}")
 

@@ -40,7 +40,7 @@ def paragraph_lines(title: str, block: str, report: Json) -> Iterator[Line]:
         elif kind == "group":
             claim_group_line(line, name_and_cluster(name)[0], report)
         elif kind == "topic":
-            claim_topic_line(line, *name_and_cluster(name), report)
+            claim_topic_line(line, *name_and_cluster(name.replace(" (deleted)", "")), report)
         elif kind == "cluster":
             line.claim(
                 "unhealthy_partitions", {}, "<partitions> (?P<state>under-replicated|offline) when last seen at <seen>"

@@ -320,7 +320,7 @@ WITH groups AS (
     SELECT response, client, cluster, coalesce(text(entry, 'groupId'), group_id) AS group_id,
         each(entry, '$.topics[*]') AS topic FROM groups
 ), partitions AS (SELECT * REPLACE (topic_of(topic) AS topic), each(topic, '$.partitions[*]') AS part FROM topics)
-SELECT response, client, cluster, group_id, named(topic) AS topic, number(part, 'partitionIndex') AS partition,
+SELECT response, client, cluster, group_id, named_at(topic, response) AS topic, number(part, 'partitionIndex') AS partition,
     number(part, 'committedOffset') AS "offset"
 FROM partitions;
 
@@ -349,9 +349,24 @@ FROM (SELECT message, cluster, topic, count(*) AS size FROM parts WHERE api = 'M
 
 -- The last committed offset of each group.
 CREATE TABLE group_offsets AS
-SELECT cluster, group_id, topic, partition, arg_max("offset", message) AS "offset"
-FROM (SELECT request AS message, * EXCLUDE (request, sent) FROM commits UNION ALL FROM lookups)
-WHERE "offset" >= 0 GROUP BY ALL;
+WITH last_offsets AS (
+    SELECT cluster, group_id, topic, partition, arg_max("offset", message) AS "offset", max(message) AS message
+    FROM (SELECT request AS message, * EXCLUDE (request, sent) FROM commits UNION ALL FROM lookups)
+    WHERE "offset" >= 0 GROUP BY ALL
+), deletions AS (
+    SELECT response, cluster, unnest(text(question, '$.groupsNames[*]')) AS group_id, NULL AS topic, NULL AS partition
+    FROM calls WHERE api = 'DeleteGroups' AND error IS NULL
+    UNION ALL
+    SELECT response, cluster, group_id, topic, partition FROM parts
+    WHERE api = 'OffsetDelete' AND is_request AND request IN (SELECT request FROM calls WHERE error IS NULL)
+    UNION ALL
+    SELECT response, cluster, group_id, topic, partition FROM lookups
+    WHERE "offset" < 0 AND response IN (SELECT response FROM calls WHERE error IS NULL)
+)
+SELECT * EXCLUDE message FROM last_offsets AS own
+WHERE NOT EXISTS (
+    FROM deletions WHERE response > own.message AND (cluster, group_id) = (own.cluster, own.group_id)
+        AND (topic IS NULL OR (topic, partition) = (own.topic, own.partition)));
 
 -- The next offset that each consumer would fetch. It doesn't advance while the consumer gets the same batches again,
 -- and it is unknown after an error. `loop_start` is an offset that it keeps going back to.

@@ -89,7 +89,8 @@ FROM own;
 
 -- name: stats_groups
 -- "Member ids" and "Generations" in the requests of a group, "Rebalances", "Longest rebalance", "Lag": from the last
--- commit to the end of the log as last seen, which is unknown if it is before the commit
+-- commit to the last known end of the log, which is unknown if it is before the commit. Whether both
+-- are too old, the broker judges.
 WITH own AS (
     SELECT question, nullif(greatest(coalesce(number(question, 'generationId'), number(question, 'memberEpoch'),
         number(question, 'generationIdOrMemberEpoch')), 0), 0) AS generation
@@ -99,12 +100,13 @@ lags AS (
     SELECT if(log_end >= "offset", log_end - "offset", NULL) AS lag, greatest(available_end - "offset", 0) AS least
     FROM group_offsets LEFT JOIN final_ends USING (cluster, topic, partition)
     WHERE group_id = $group AND matches(cluster, $cluster)
+        AND topic NOT IN (SELECT named_at(name, since) FROM recreations)
 )
 SELECT (SELECT count(DISTINCT id) FROM ids WHERE id <> '') AS members,
     (SELECT max(generation) - min(generation) + 1 FROM own) + count(*) - count(DISTINCT generation) AS generations,
     count(*) AS rebalances, max(took) AS rebalance_max_ms,
     (SELECT [sum(least), sum(lag)] FROM lags) AS lag,
-    (SELECT count(*) FROM lags WHERE lag IS NULL) AS partitions_without_lag
+    (SELECT [count(*) FILTER (lag IS NULL), count(*) FILTER (lag IS DISTINCT FROM 0)] FROM lags) AS partitions_without_lag
 FROM rebalances WHERE group_id = $group AND matches(cluster, $cluster);
 
 -- name: stats_errors
