@@ -17,6 +17,7 @@ mod framing;
 mod generations;
 mod instances;
 mod invariants;
+mod lags;
 mod leaders;
 mod members;
 mod mistakes;
@@ -34,6 +35,7 @@ mod situations;
 mod stale_connections;
 mod texts;
 mod timing;
+mod transactions;
 mod violations;
 mod window;
 

@@ -283,6 +283,7 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("CreateAclsRequest", "creations.resourceName", Field::Resource),
     ("DeleteAclsRequest", "filters.resourceNameFilter", Field::Resource),
     ("DeleteTopicsRequest", "topicNames[]", Field::Topic),
+    ("DeleteGroupsRequest", "groupsNames[]", Field::Group),
     ("request", "validateOnly", Field::ValidateOnly),
     ("FetchRequest", "replicaId", Field::Sender),
     ("FetchRequest", "replicaState.replicaId", Field::Sender),
@@ -356,6 +357,14 @@ impl Needs {
         details: false,
     };
 
+    /// All that it takes to tell whether a lag is exact.
+    pub const LAG: Self = Self { resends: false, findings: false, ..Self::FINDINGS };
+
+    /// Whether the history of groups is kept, which says who would commit a partition next.
+    pub(crate) fn has_owners(self) -> bool {
+        self.findings || self.groups && self.partitions
+    }
+
     /// Whether it is worth reading ahead for the cluster of a server. The history of records, which needs `resends` without
     /// `groups`, is printed while the capture is read.
     pub(super) fn looks_for_clusters(self) -> bool {
@@ -375,6 +384,7 @@ impl Needs {
             Field::Topics => self.leaders || self.groups,
             Field::AssignedTopic | Field::AssignedPartition | Field::Subscribed => self.groups,
             Field::AbortedProducer | Field::AbortedFrom => self.batches,
+            Field::AssignedTopic | Field::AssignedPartition | Field::Forgotten => self.has_owners(),
             Field::ApiKey
             | Field::MaxVersion
             | Field::AddedPartition
@@ -389,7 +399,6 @@ impl Needs {
             | Field::Retention
             | Field::CommitTimestamp
             | Field::NamedTopic
-            | Field::Forgotten
             | Field::Rack
             | Field::SessionId
             | Field::Status
