@@ -415,19 +415,28 @@ pub fn write_times(out: &mut String, mut follows: bool, answered: &AnsweredReque
             out.extend([" after ", api, " #", Buffer::new().format(previous.get())]);
         }
     }
+    let (polled, throttled) = match answered.waited() {
+        Some(_) => (Some(answered.timing.polled()), Some(answered.timing.throttled)),
+        None => (None, None),
+    };
+    let was_throttled = part(out, "waited", throttled, MIN_WAIT);
+    if was_throttled {
+        out.push_str(" ms for the quota");
+    }
     // If records ended the wait, nothing shows when they came.
     let is_bound = answered
         .wait
-        .is_some_and(|it| it.min_bytes > 0 && answered.timing.waited < i64::from(it.max_ms) * Time::MILLISECOND);
-    let has_waited = part(out, if is_bound { "waited up to" } else { "waited" }, answered.waited(), 1);
+        .is_some_and(|it| it.min_bytes > 0 && answered.timing.polled() < i64::from(it.max_ms) * Time::MILLISECOND);
+    let has_waited = part(out, if is_bound { "waited up to" } else { "waited" }, polled, 1);
     match answered.wait.filter(|_| has_waited) {
         Some(wait) if wait.min_bytes > 0 => out.extend([" of ", Buffer::new().format(wait.max_ms), " ms"]),
         Some(_) => out.push_str(" ms for the group"),
         None => {}
     }
-    for (name, time) in
-        [("delay", answered.delay().filter(|_| is_queued || has_waited)), ("transfer", answered.transfer())]
-    {
+    for (name, time) in [
+        ("delay", answered.delay().filter(|_| is_queued || was_throttled || has_waited)),
+        ("transfer", answered.transfer()),
+    ] {
         if part(out, name, time, LONG) {
             out.push_str(" ms");
         }

@@ -10,6 +10,8 @@
 //! - **Responses** arrive in the order of their requests, except through some proxies, so skipped requests are
 //!   remembered for a few more responses. A response that arrives before its request, as in captures of several queues,
 //!   waits for 320 data segments of its connection or 3 s; after that the request counts as not captured.
+//! - **Correlation ids may repeat.** Then the acknowledgments of TCP keep a response from being paired with a later
+//!   request, or with one whose response was in a gap (see `in_flight`). Times don't count, because clocks may differ.
 //! - **A start in the middle** is normal. The first frame of each stream is searched for (see `search`). Responses to
 //!   requests from before the capture wait for the first request of their connection, which shows their client and helps
 //!   to identify their API. They don't wait if the client seems not to be captured at all.
@@ -53,6 +55,7 @@ mod search;
 mod session;
 mod shared;
 mod stream;
+mod throttle;
 mod timing;
 mod topics;
 mod unawaited;

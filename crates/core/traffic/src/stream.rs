@@ -30,6 +30,8 @@
 //! - **A SYN without an answer** is reported ([`StreamSink::unreachable`]) when it is refused, or after 2 s: at the
 //!   next SYN of the connection, or when the connection is forgotten. If only one direction was captured, later packets
 //!   show that there was an answer.
+//! - **A side without packets** counts as not captured, unless the other side keeps repeating its first bytes and
+//!   acknowledges nothing new. Then it is silent.
 //! - **Connections** are numbered once both sides have sent a SYN, or at the first data, so scans get no numbers.
 //!   The sink learns of them when there is data or a gap ([`StreamSink::open`]).
 //! - **Captured bytes that aren't delivered** are reported once ([`StreamSink::discard`]): those before the start of a
@@ -55,6 +57,7 @@ pub use limits::{Counters, Limits};
 pub(crate) use silence::{MAX_SILENCE, Silence};
 pub use sink::{
     Close, Connection, ConnectionId, Direction, End, Extent, FirstClose, Gap, GapCause, Mark, Origin, StreamSink,
+    TcpNumbers,
 };
 pub use spans::Spans;
 pub use table::Reassembler;

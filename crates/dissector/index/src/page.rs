@@ -14,7 +14,7 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::wire::{self, Bytes};
 use kafkascope_traffic::capture::Location;
 use kafkascope_traffic::conversation::{Chunk, Timing, Wait};
-use kafkascope_traffic::stream::ConnectionId;
+use kafkascope_traffic::stream::{ConnectionId, TcpNumbers};
 use zstd::bulk::{Compressor, Decompressor};
 
 use super::entry::{Entry, MessageType, Record};
@@ -222,6 +222,7 @@ const EMPTY_PIECE: Chunk = Chunk {
     place: Location::new(0, 0),
     tls_record: 0,
     follows_gap: false,
+    tcp: TcpNumbers::NONE,
 };
 
 /// Writes or reads numbers, so that [`Page::code`] describes the format for both.
@@ -363,6 +364,7 @@ fn code_timings(codec: &mut impl Codec, records: &mut [Record]) {
             timing.transfer != 0,
             round_trip != *last,
             proxy_time.is_some(),
+            timing.throttled != 0,
         ];
         let flags = codec.number(flags.into_iter().rev().fold(0, |flags, flag| flags << 1 | u64::from(flag)), 0);
         let mut number = |bit: u8, value: u64, expected| {
@@ -375,6 +377,7 @@ fn code_timings(codec: &mut impl Codec, records: &mut [Record]) {
         let key = number(2, timing.previous_key.map_or(0, |key| u64::from(key.0.cast_unsigned()) + 1), 0);
         timing.previous_key = key.checked_sub(1).map(|key| ApiKey((key as u16).cast_signed()));
         timing.waited = number(3, timing.waited.cast_unsigned(), 0).cast_signed();
+        timing.throttled = number(7, timing.throttled.cast_unsigned(), 0).cast_signed();
         timing.transfer = number(4, timing.transfer.cast_unsigned(), 0).cast_signed();
         *last = number(5, round_trip, *last);
         timing.round_trip = NonZeroI64::new(last.cast_signed());

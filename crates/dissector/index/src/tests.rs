@@ -13,7 +13,7 @@ use kafkascope_query::summary::Summarizer;
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::capture::{Captures, InterfaceId, Location, Reread};
 use kafkascope_traffic::conversation::{Chunk, Message, Options, Timing, Wait};
-use kafkascope_traffic::stream::ConnectionId;
+use kafkascope_traffic::stream::{ConnectionId, TcpNumbers};
 use proptest::prelude::*;
 
 use super::entry::{Entry, MessageType, Record};
@@ -51,6 +51,7 @@ fn chunk() -> impl Strategy<Value = Chunk> {
         time: Time::from_nanoseconds(time),
         place,
         tls_record,
+        tcp: TcpNumbers::NONE,
     })
 }
 
@@ -107,6 +108,7 @@ proptest! {
                     previous: std::num::NonZeroU64::new(index - distance).filter(|_| has_errors),
                     previous_key: has_errors.then_some(kafkascope_protocol::protocol::ApiKey(other as i16)),
                     waited: (other % 3).into(),
+                    throttled: (other % 2).into(),
                     transfer: other.into(),
                     round_trip: std::num::NonZeroI64::new((one % 4).into()),
                 }),
@@ -159,8 +161,16 @@ fn small_messages_take_few_bytes() {
         let message_type = u32::from(is_response);
         let place = Location::new(0, offset);
         let (start, end) = (stream_offset, stream_offset + 90);
-        let chunk =
-            Chunk { start, end, packet: 500 + index, time: entry.time, place, tls_record: 0, follows_gap: false };
+        let chunk = Chunk {
+            start,
+            end,
+            packet: 500 + index,
+            time: entry.time,
+            place,
+            tls_record: 0,
+            follows_gap: false,
+            tcp: TcpNumbers::NONE,
+        };
         page.push(
             Record {
                 entry,

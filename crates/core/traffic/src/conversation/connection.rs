@@ -23,7 +23,7 @@ use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
 use self::holding::Holding;
 use self::misframed::may_follow;
-use self::responses::{EarlyResponse, LastResponse};
+use self::responses::{EarlyResponse, FirstRequest, LastResponse};
 use self::secrets::Preceding;
 use self::stray::has_second_size;
 use super::brokers::LeaderTrials;
@@ -40,7 +40,7 @@ use super::stream::{BufferedStream, Chunk};
 use super::timing::Backlogs;
 use super::unawaited::UnawaitedRequests;
 use crate::capture::InterfaceId;
-use crate::stream::{Close, Connection, Direction, End, Extent, Gap, Origin};
+use crate::stream::{Close, Connection, Direction, End, Extent, Gap, Origin, TcpNumbers};
 
 /// A connection that was identified as Kafka.
 #[derive(Debug)]
@@ -82,19 +82,6 @@ pub(super) struct KafkaConnection {
     segments: u64,
     /// Whether it was counted as a connection that exceeded the buffer limit.
     pub(super) over_limit: bool,
-}
-
-/// The first captured request of a connection that is older than the capture.
-#[derive(Debug, Clone, Copy)]
-enum FirstRequest {
-    Awaited,
-    /// Many responses arrived without a request: the client's packets probably weren't captured.
-    Absent,
-    Seen {
-        correlation: i32,
-        time: Time,
-        follows_gap: bool,
-    },
 }
 
 /// A stream that is split into frames.
@@ -156,6 +143,8 @@ struct Frame<'b> {
     gap: u64,
     stream_offset: u64,
     time: Time,
+    /// The numbers of the segment with its first byte.
+    tcp: TcpNumbers,
     resynced: bool,
     follows_gap: bool,
     is_cut: bool,
@@ -185,14 +174,6 @@ enum IdSource<'a> {
 
 /// A frame is cut by the end of the capture, and not stalled or misframed, if its first byte is at most this old.
 const MAX_TRANSFER: i64 = 2 * Time::SECOND;
-
-impl FirstRequest {
-    fn give_up(&mut self) {
-        if matches!(self, Self::Awaited) {
-            *self = Self::Absent;
-        }
-    }
-}
 
 impl KafkaConnection {
     pub(super) fn open<S: ?Sized>(
@@ -492,9 +473,8 @@ impl KafkaConnection {
         if end.is_one_way {
             self.first_request.give_up();
         }
-        // Where responses begin doesn't matter if a side closed the connection before the broker had sent anything.
-        let was_cut_off =
-            end.first.is_some() && self.responses.is_untouched() && !end.lacks_last_bytes(self.client.opposite());
+        // Where responses begin doesn't matter if the broker has sent none.
+        let is_broker_silent = self.responses.is_untouched() && !end.lacks_last_bytes(self.client.opposite());
         self.flush_partial(shared, Side::Request, Some(end));
         let cut_before = shared.counters.cut_by_close;
         self.flush_partial(shared, Side::Response, Some(end));
@@ -507,8 +487,9 @@ impl KafkaConnection {
         let reason = match end.how {
             _ if end.is_one_way || self.in_flight.has_left_out => Unanswered::NotCaptured,
             _ if self.responses.resynced => Unanswered::NotCaptured,
-            _ if self.responses.position == Position::Unknown && !was_cut_off => Unanswered::NotCaptured,
+            _ if self.responses.position == Position::Unknown && !is_broker_silent => Unanswered::NotCaptured,
             Close::Finished | Close::Reset => Unanswered::Closed,
+            Close::EndOfCapture if end.first.is_some_and(|first| first.by == self.client) => Unanswered::Closed,
             Close::EndOfCapture => Unanswered::EndOfCapture,
             // The connection went on, or its end wasn't captured.
             Close::Evicted | Close::Reused => Unanswered::NotCaptured,
@@ -648,7 +629,8 @@ impl KafkaConnection {
             shared.counters.records_not_logged += 1;
         }
         marks = marks.with(Marks::HAS_GAP, gap > 0 && !marks.has(Marks::UNFINISHED));
-        let frame = Frame { bytes, length, gap, stream_offset, time, resynced, follows_gap, is_cut, marks };
+        let tcp = shared.origins.chunks.first().map_or(TcpNumbers::NONE, |first| first.tcp);
+        let frame = Frame { bytes, length, gap, stream_offset, time, tcp, resynced, follows_gap, is_cut, marks };
         match side {
             Side::Request => self.request(shared, frame),
             Side::Response => self.response(shared, frame),

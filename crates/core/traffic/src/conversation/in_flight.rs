@@ -1,4 +1,7 @@
 //! Requests that have no response yet, and those that may never have one.
+//!
+//! Some clients give all requests the same correlation id. If the capture lacks one request or response of theirs, the
+//! ids would shift all later pairs by one. The acknowledgments of TCP show where that is the case.
 
 use std::collections::VecDeque;
 
@@ -13,6 +16,7 @@ use super::client_id::StoredId;
 use super::message::Unanswered;
 use super::pool::Pool;
 use super::timing::Wait;
+use crate::stream::TcpNumbers;
 
 /// Maximum number of requests to remember per connection. Kafka clients have about 5 in flight.
 const MAX_IN_FLIGHT: usize = 4096;
@@ -37,10 +41,41 @@ pub(super) struct InFlightRequests {
     skipped: VecDeque<SkippedRequest>,
     /// How many requests were answered.
     answered: u64,
+    last_exchange: Option<LastExchange>,
     /// There may have been responses that weren't captured since the last request was answered.
     may_have_missed: bool,
     /// Responses were left out since then, because live traffic was too fast.
     pub(super) has_left_out: bool,
+}
+
+/// Where the last answered request and its response stand in TCP.
+#[derive(Debug, Clone, Copy)]
+struct LastExchange {
+    request: TcpNumbers,
+    response: TcpNumbers,
+}
+
+/// Whether earlier requests of the connection have had the correlation id of a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum IdUse {
+    New,
+    /// The ids don't rise, or earlier requests are missing.
+    MaybeUsed,
+    /// The request before it had the same id.
+    Repeated,
+}
+
+impl IdUse {
+    #[inline]
+    pub(super) fn after(previous: Option<i32>, correlation: i32, lacks_earlier_requests: bool) -> Self {
+        if previous == Some(correlation) {
+            Self::Repeated
+        } else if lacks_earlier_requests || previous > Some(correlation) {
+            Self::MaybeUsed
+        } else {
+            Self::New
+        }
+    }
 }
 
 /// A request that had no response yet when a later one was answered.
@@ -63,11 +98,16 @@ pub(super) struct InFlightRequest {
     /// Message number.
     pub(super) index: u64,
     pub(super) time: Time,
+    /// The numbers of the segment with its first byte.
+    pub(super) tcp: TcpNumbers,
     /// Nanoseconds from its first to its last byte.
     pub(super) transfer: i64,
     /// Index of the capture that the time is from.
     pub(super) capture: u16,
     pub(super) call: Call,
+    pub(super) id: IdUse,
+    /// Requests before it may be missing from the capture.
+    pub(super) follows_gap: bool,
     pub(super) client_id: StoredId,
     /// Facts from earlier messages that determine how the response is decoded.
     pub(super) known: DecodeContext,
@@ -146,6 +186,7 @@ impl InFlightRequests {
         &mut self,
         response: &[u8],
         time: Time,
+        tcp: TcpNumbers,
         spare: &mut Pool<VecDeque<InFlightRequest>>,
     ) -> Option<InFlightRequest> {
         let correlation = correlation_id(response);
@@ -159,6 +200,7 @@ impl InFlightRequests {
         }
         let request = self.remove_first();
         self.answered += 1;
+        self.last_exchange = request.as_ref().map(|request| LastExchange { request: request.tcp, response: tcp });
         (self.may_have_missed, self.has_left_out) = (false, false);
         if self.requests.is_empty() {
             spare.give(std::mem::take(&mut self.requests));
@@ -173,6 +215,47 @@ impl InFlightRequests {
     fn take_skipped(&mut self, correlation: i32) -> Option<InFlightRequest> {
         let position = self.skipped.iter().position(|skipped| skipped.request.correlation() == Some(correlation))?;
         self.skipped.remove(position).map(|skipped| skipped.request)
+    }
+
+    /// Whether a response was sent before the broker had any of the requests, so that its own is missing.
+    #[inline]
+    pub(super) fn are_later_than(&self, response: &[u8], tcp: TcpNumbers) -> bool {
+        let Some(oldest) = self.requests.front().filter(|oldest| oldest.id != IdUse::New) else { return false };
+        if self.has_skipped() && oldest.correlation() != correlation_id(response) {
+            return false;
+        }
+        // Tools that make up packets may leave the acknowledgment as it is, so it must be seen to count.
+        let has_advanced = self.last_exchange.is_some_and(|last| tcp.acknowledges(last.request));
+        tcp.precedes(oldest.tcp) || (has_advanced && tcp.awaits(oldest.tcp))
+    }
+
+    /// Whether a response after a gap may answer a request with the same id that is still to be read.
+    #[cold]
+    pub(super) fn may_lack_request_of(&self, response: TcpNumbers) -> bool {
+        self.requests.back().is_some_and(|newest| newest.id == IdUse::Repeated && response.acknowledges(newest.tcp))
+    }
+
+    /// Skips the requests whose responses were in the gap before a response, if they have its id. A client sends its next
+    /// request when it has got a response, so each request that acknowledges more of the gap stands for one.
+    #[cold]
+    pub(super) fn skip_answered_in_gap(&mut self, response: TcpNumbers, time: Time) {
+        let mut missed = 0;
+        for (position, (earlier, later)) in self.requests.iter().zip(self.requests.iter().skip(1)).take(FEW).enumerate()
+        {
+            if later.correlation() != earlier.correlation() {
+                break;
+            }
+            if !response.acknowledges(later.tcp) || later.tcp.acknowledges(response) {
+                // With a gap in both directions, the response may answer a request that is missing.
+                if later.follows_gap && earlier.tcp.acknowledgment != response.sequence {
+                    missed = position + 1;
+                }
+                break;
+            }
+            let is_in_gap = self.last_exchange.is_none_or(|last| earlier.tcp.acknowledges(last.response));
+            missed += usize::from(is_in_gap && later.tcp.acknowledgment != earlier.tcp.acknowledgment);
+        }
+        self.skip(missed, time);
     }
 
     /// The oldest request, which the next response should answer.

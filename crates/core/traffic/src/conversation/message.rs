@@ -146,7 +146,7 @@ impl AnsweredRequest {
         (!self.timing.is_cut && !self.timing.follows_gap).then_some(self.timing.queued)
     }
 
-    /// The part of the latency in which the broker waited by design: for data, or for other members of a group.
+    /// The part of the latency in which the broker waited by design: for data, for other members of a group, or for a quota.
     #[inline]
     pub fn waited(&self) -> Option<i64> {
         self.queued().map(|_| self.timing.waited)
@@ -172,7 +172,8 @@ impl AnsweredRequest {
 /// Returns how long the broker waited for data or other group members before it responded, in nanoseconds. `None` if
 /// the client didn't ask it to wait, or the request wasn't captured.
 pub fn waited(message: &Message<'_, '_>) -> Option<i64> {
-    message.request.filter(|request| request.wait.is_some())?.waited()
+    let request = message.request.filter(|request| request.wait.is_some())?;
+    Some(request.waited()? - request.timing.throttled)
 }
 
 /// A copy of a message, without the names that it refers to.

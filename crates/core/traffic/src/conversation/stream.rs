@@ -5,7 +5,7 @@ use kafkascope_protocol::dissect::DecodeBudget;
 
 use super::pool::Pool;
 use crate::capture::{InterfaceId, Location};
-use crate::stream::Origin;
+use crate::stream::{Origin, TcpNumbers};
 
 /// Bytes of a stream that were not decoded yet.
 #[derive(Debug, Default)]
@@ -36,6 +36,8 @@ pub struct Chunk {
     pub tls_record: u32,
     /// They start a message, and others before it may be missing from the capture.
     pub follows_gap: bool,
+    /// Where their segment stands in TCP. This only serves to pair messages, so an index needn't keep it.
+    pub tcp: TcpNumbers,
 }
 
 /// Whether these are the chunks of a request that `encode` has made up. Only its header says anything about the real one.
@@ -46,14 +48,23 @@ pub fn is_placeholder(chunks: &[Chunk]) -> bool {
 
 impl Chunk {
     pub(super) fn new(origin: Origin, length: usize) -> Self {
-        let Origin { packet, time, offset, place, record } = origin;
-        Self { start: offset, end: offset + length as u64, packet, time, place, tls_record: record, follows_gap: false }
+        let Origin { packet, time, offset, place, record, tcp } = origin;
+        Self {
+            start: offset,
+            end: offset + length as u64,
+            packet,
+            time,
+            place,
+            tls_record: record,
+            follows_gap: false,
+            tcp,
+        }
     }
 
     /// Where its bytes came from.
     pub(super) fn origin(self) -> Origin {
-        let Self { start, packet, time, place, tls_record, .. } = self;
-        Origin { packet, time, offset: start, place, record: tls_record }
+        let Self { start, packet, time, place, tls_record, tcp, .. } = self;
+        Origin { packet, time, offset: start, place, record: tls_record, tcp }
     }
 
     /// The part between two stream offsets.

@@ -9,7 +9,6 @@ use kafkascope_protocol::protocol::Catalog;
 
 use super::assembler::State;
 use super::*;
-use crate::capture::Location;
 use crate::stream::{Close, Connection, ConnectionId, Direction, Extent, Gap, GapCause, Origin, StreamSink};
 
 #[derive(Debug, PartialEq)]
@@ -102,8 +101,7 @@ impl<'p> TestConnection<'p> {
     fn send(&mut self, direction: Direction, bytes: &[u8]) {
         self.packets += 1;
         let sent = self.sent[direction as usize];
-        let origin =
-            Origin { packet: self.packets, time: self.time(), offset: sent, place: Location::default(), record: 0 };
+        let origin = Origin { packet: self.packets, time: self.time(), offset: sent, ..Origin::default() };
         self.sent[direction as usize] += bytes.len() as u64;
         self.conversations.set_time(self.time());
         self.conversations.data(&self.connection, direction, bytes, origin);
@@ -306,8 +304,7 @@ fn memory_is_bounded() {
         conversations.open(&connection);
         let mut offset = 0;
         for bytes in [&request(1)[..], &head, &[0x55; 1000]] {
-            let origin =
-                Origin { packet: number, time: Time::default(), offset, place: Location::default(), record: 0 };
+            let origin = Origin { packet: number, offset, ..Origin::default() };
             offset += bytes.len() as u64;
             conversations.data(&connection, Direction::Forward, bytes, origin);
             let memory: usize =
@@ -387,8 +384,7 @@ fn similar_protocols_are_not_kafka() {
             };
             let body = [&(first + packet).to_be_bytes()[..], &head, &text].concat();
             let frame = [&(body.len() as u32).to_be_bytes()[..], &body].concat();
-            let origin =
-                Origin { packet: number, time: Time::default(), offset, place: Location::default(), record: 0 };
+            let origin = Origin { packet: number, offset, ..Origin::default() };
             offset += frame.len() as u64;
             conversations.data(&connection, Direction::Backward, &frame, origin);
         }

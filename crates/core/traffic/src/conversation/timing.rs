@@ -50,6 +50,8 @@ pub struct Timing {
     pub previous_key: Option<ApiKey>,
     /// Time that the broker waited by design.
     pub waited: i64,
+    /// The part of that time which a quota has demanded.
+    pub throttled: i64,
     /// From the first to the last byte, of the request plus the response.
     pub transfer: i64,
     /// TCP round trip from the capture point to the broker, if the handshake shows it.
@@ -65,9 +67,16 @@ impl Timing {
         previous: None,
         previous_key: None,
         waited: 0,
+        throttled: 0,
         transfer: 0,
         round_trip: None,
     };
+
+    /// The time that the broker waited for data or for other members of a group.
+    #[inline]
+    pub fn polled(&self) -> i64 {
+        self.waited - self.throttled
+    }
 
     /// The part of a latency that is neither queued nor waited.
     #[inline]
@@ -115,7 +124,7 @@ pub(super) struct Backlogs {
 /// The times of an exchange that limit its wait, in nanoseconds.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Handling {
-    /// The latency without the time in the queue.
+    /// The latency without the time in the queue, and that for which the connection was muted.
     pub(super) total: i64,
     /// From the first to the last byte of the response.
     pub(super) transfer: i64,

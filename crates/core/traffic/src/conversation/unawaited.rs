@@ -7,7 +7,8 @@ use kafkascope_protocol::dissect::DecodeContext;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::client_id::StoredId;
-use super::in_flight::{Call, InFlightRequest, ReadsMetadataLog};
+use super::in_flight::{Call, IdUse, InFlightRequest, ReadsMetadataLog};
+use crate::stream::TcpNumbers;
 
 /// Number of requests to remember per connection. Such a producer can be far ahead of its broker.
 const MAX_UNAWAITED: usize = 256;
@@ -21,6 +22,7 @@ pub(super) struct UnawaitedRequests(VecDeque<UnawaitedRequest>);
 pub(super) struct UnawaitedRequest {
     pub(super) index: u64,
     pub(super) time: Time,
+    pub(super) tcp: TcpNumbers,
     pub(super) transfer: i64,
     pub(super) capture: u16,
     pub(super) version: i16,
@@ -40,16 +42,25 @@ impl UnawaitedRequests {
 
     /// Removes the request that a response answers. Brokers answer in order, so it comes after `last_answered`.
     #[cold]
-    pub(super) fn take(&mut self, correlation: i32, last_answered: u64) -> Option<InFlightRequest> {
-        let is_answered =
-            |request: &UnawaitedRequest| request.correlation == correlation && request.index > last_answered;
+    pub(super) fn take(
+        &mut self,
+        correlation: i32,
+        response: TcpNumbers,
+        last_answered: u64,
+    ) -> Option<InFlightRequest> {
+        let is_answered = |request: &UnawaitedRequest| {
+            request.correlation == correlation && request.index > last_answered && !response.precedes(request.tcp)
+        };
         let request = self.0.remove(self.0.iter().position(is_answered)?)?;
         Some(InFlightRequest {
             index: request.index,
             time: request.time,
+            tcp: request.tcp,
             transfer: request.transfer,
             capture: request.capture,
             call: Call::Api { key: ApiKey::PRODUCE, version: request.version, correlation },
+            id: IdUse::New,
+            follows_gap: false,
             client_id: request.client_id,
             known: DecodeContext::default(),
             subjects: None,

@@ -359,11 +359,7 @@ impl Flow {
         }
         let is_plain = !(segment.syn || segment.fin || segment.rst || segment.truncated > 0);
         if is_plain && !self.is_waiting && !self.is_closed && half.is_next(segment.sequence) {
-            half.deliver_next(
-                segment.payload,
-                segment.place,
-                &mut out.stream(&mut self.notifier, direction, self.packets),
-            );
+            half.deliver_next(Payload::of(segment), &mut out.stream(&mut self.notifier, direction, self.packets));
         } else {
             self.push_unusual(side, segment, out);
         }
@@ -396,8 +392,12 @@ impl Flow {
     #[inline(never)]
     fn report<S: ?Sized>(&mut self, closed: Option<FirstClose>, is_final: bool, out: &mut Output<'_, S>) {
         let is_initiator_low = self.initiator == Endpoint::Low;
+        let is_one_way = self.is_one_way();
         if let Some(watch) = &mut self.notifier.watch {
             let mut transport = watch.report(&self.notifier.connection, is_initiator_low, closed, out.time);
+            if is_one_way {
+                transport.forget_acknowledgments();
+            }
             // Nothing may be concluded from the absence of these messages.
             if let Some(skipped) = &self.notifier.skipped {
                 transport.client.sent.not_captured += skipped.bytes[0];
@@ -554,10 +554,22 @@ impl Flow {
         let (responder, initiator) = self.halves.of(self.initiator.opposite());
         let is_answered = responder.has_data();
         let has_sent_more = [initiator.has_sent_more(), responder.has_sent_more()];
-        let is_one_way = responder.is_sender_seen != initiator.is_sender_seen;
+        let is_one_way = self.is_one_way();
         self.notifier.close(out.sink, End { how, first, is_answered, is_one_way, has_sent_more });
         self.is_closed = true;
         self.is_waiting = false;
+    }
+
+    /// Whether the capture lacks the packets of one side, as opposed to that side having sent none.
+    fn is_one_way(&self) -> bool {
+        let Halves { low, high } = &self.halves;
+        let (seen, unseen) = match (low.is_sender_seen, high.is_sender_seen) {
+            (true, false) => (low, high),
+            (false, true) => (high, low),
+            _ => return false,
+        };
+        // Data after a SYN shows that the SYN was answered.
+        self.notifier.connection.handshake || unseen.has_sent_more() || !seen.is_stuck_at_start()
     }
 
     fn first_close(&self) -> Option<FirstClose> {
@@ -591,8 +603,7 @@ impl Flow {
         }
         if segment.has_data() || segment.fin {
             let mut stream = out.stream(&mut self.notifier, direction, packets);
-            let payload = Payload { bytes: segment.payload, place: segment.place, truncated: segment.truncated };
-            half.push(sequence, payload, segment.fin, &mut stream);
+            half.push(sequence, Payload::of(segment), segment.fin, &mut stream);
         }
     }
 

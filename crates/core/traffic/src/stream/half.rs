@@ -10,7 +10,8 @@ use kafkascope_base::time::Time;
 use super::captured::Captured;
 use super::output::StreamOutput;
 use super::silence::GAP_TIMEOUT;
-use super::{GapCause, Origin, Silence, StreamSink};
+use super::transport::MIN_TIMEOUT;
+use super::{GapCause, Origin, Silence, StreamSink, TcpNumbers};
 use crate::capture::{Location, Segment};
 
 /// Segments further away are dropped, unless the next one continues them.
@@ -43,6 +44,8 @@ pub(super) struct HalfConnection {
     /// Before any data: the first sequence number that a header has shown, and whether a later one was beyond it.
     first_seen: Option<u32>,
     has_moved_on: bool,
+    /// The end of the data when the first bytes of the stream were last sent again.
+    end_at_repeat: u64,
     /// Boxed because most connections don't have any.
     early: Option<Box<Early>>,
     captured: Option<Box<Captured>>,
@@ -100,6 +103,7 @@ struct BufferedSegment {
     bytes: Vec<u8>,
     place: Location,
     truncated: u32,
+    acknowledgment: u32,
     arrival: Arrival,
 }
 
@@ -143,9 +147,16 @@ pub(super) struct Payload<'a> {
     pub(super) place: Location,
     /// Number of bytes after these that weren't captured.
     pub(super) truncated: u32,
+    acknowledgment: u32,
 }
 
-impl Payload<'_> {
+impl<'a> Payload<'a> {
+    #[inline]
+    pub(super) fn of(segment: &Segment<'a>) -> Self {
+        let Segment { payload, place, truncated, acknowledgment, .. } = *segment;
+        Self { bytes: payload, place, truncated, acknowledgment: acknowledgment.unwrap_or(0) }
+    }
+
     fn length(self) -> u64 {
         self.bytes.len() as u64 + u64::from(self.truncated)
     }
@@ -156,7 +167,7 @@ impl Payload<'_> {
         let (from, to) = (start.min(kept) as usize, end.min(kept) as usize);
         let bytes = self.bytes.get(from..to).unwrap_or_default();
         let truncated = end.saturating_sub(start).saturating_sub(bytes.len() as u64) as u32;
-        Self { bytes, place: self.place.after(from as u64), truncated }
+        Self { bytes, place: self.place.after(from as u64), truncated, ..self }
     }
 }
 
@@ -281,13 +292,11 @@ impl HalfConnection {
     }
 
     /// Delivers a segment that continues the stream, see [`HalfConnection::is_next`].
-    pub(super) fn deliver_next<S: StreamSink + ?Sized>(
-        &mut self,
-        bytes: &[u8],
-        place: Location,
-        out: &mut StreamOutput<'_, S>,
-    ) {
-        let origin = Origin { packet: out.packet, time: out.time, offset: self.next - self.base, place, record: 0 };
+    pub(super) fn deliver_next<S: StreamSink + ?Sized>(&mut self, payload: Payload<'_>, out: &mut StreamOutput<'_, S>) {
+        let Payload { bytes, place, acknowledgment, .. } = payload;
+        let tcp = TcpNumbers { sequence: self.expected(), acknowledgment };
+        let origin =
+            Origin { packet: out.packet, time: out.time, offset: self.next - self.base, place, record: 0, tcp };
         self.next += bytes.len() as u64;
         out.data(bytes, origin);
     }
@@ -326,6 +335,10 @@ impl HalfConnection {
         }
         if length == 0 {
             return;
+        }
+        // Copies in a capture come sooner than retransmissions.
+        if position <= self.base && length > 1 && position < self.end_of_data() && out.age() >= MIN_TIMEOUT {
+            self.end_at_repeat = self.end_of_data().max(position + length);
         }
         if self.start == Start::Tentative {
             if position < self.next && length <= 1 {
@@ -472,6 +485,17 @@ impl HalfConnection {
         self.next > self.base
     }
 
+    /// Whether the sender has repeated the first bytes of the stream, and sent no new ones since.
+    pub(super) fn is_stuck_at_start(&self) -> bool {
+        self.has_data() && self.end_at_repeat >= self.end_of_data()
+    }
+
+    /// The position after the last byte, delivered or buffered.
+    fn end_of_data(&self) -> u64 {
+        let last = self.early.as_ref().and_then(|early| early.segments.last_key_value());
+        last.map_or(self.next, |(start, segment)| start + segment.length())
+    }
+
     fn fin(&self) -> Option<Fin> {
         self.early.as_ref().and_then(|early| early.fin)
     }
@@ -563,7 +587,7 @@ impl HalfConnection {
         let old = (self.next - position).min(payload.length());
         out.count_duplicates(old);
         let new = payload.slice(old, payload.length());
-        self.deliver_next(new.bytes, new.place, out);
+        self.deliver_next(new, out);
         if new.truncated > 0 {
             self.skip_to(self.next + u64::from(new.truncated), GapCause::Truncated, out);
         }
@@ -603,6 +627,7 @@ impl HalfConnection {
                 bytes: new.bytes.to_vec(),
                 place: new.place,
                 truncated: new.truncated,
+                acknowledgment: new.acknowledgment,
                 arrival: out.arrival(),
             };
             early.buffered_bytes += segment.cost();
@@ -627,7 +652,8 @@ impl HalfConnection {
         // An empty map would keep its memory.
         self.early.take_if(|early| early.segments.is_empty() && early.fin.is_none() && early.stray.is_none());
         let Arrival { packet, time, .. } = segment.arrival;
-        let origin = Origin { packet, time, offset: self.next - self.base, place: segment.place, record: 0 };
+        let tcp = TcpNumbers { sequence: self.expected(), acknowledgment: segment.acknowledgment };
+        let origin = Origin { packet, time, offset: self.next - self.base, place: segment.place, record: 0, tcp };
         self.next += segment.bytes.len() as u64;
         out.data(&segment.bytes, origin);
         self.skip_to(self.next + u64::from(segment.truncated), GapCause::Truncated, out);

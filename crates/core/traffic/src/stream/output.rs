@@ -196,6 +196,11 @@ impl<S: StreamSink + ?Sized> StreamOutput<'_, S> {
         }
     }
 
+    /// Nanoseconds since the first packet of the connection.
+    pub(super) fn age(&self) -> i64 {
+        self.time.since(self.notifier.connection.opened)
+    }
+
     /// Counts bytes that the stream already has.
     #[inline(always)]
     pub(super) fn count_duplicates(&mut self, bytes: u64) {

@@ -73,6 +73,40 @@ pub struct Origin {
     pub place: Location,
     /// Number of the TLS record, from 1 in its direction; 0 without TLS.
     pub record: u32,
+    /// Where its segment stands in TCP.
+    pub tcp: TcpNumbers,
+}
+
+/// The sequence number and the acknowledgment of a segment. They order the data of both directions without a clock,
+/// also under TLS. Data that didn't come from TCP has zeros, which order nothing.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct TcpNumbers {
+    /// The sequence number of its first new byte.
+    pub sequence: u32,
+    /// The sequence number that its sender expected next.
+    pub acknowledgment: u32,
+}
+
+impl TcpNumbers {
+    /// The numbers of data that didn't come from TCP.
+    pub const NONE: Self = Self { sequence: 0, acknowledgment: 0 };
+
+    /// Whether its sender had got the start of a segment of the other side.
+    pub(crate) fn acknowledges(self, other: Self) -> bool {
+        self.acknowledgment.wrapping_sub(other.sequence).cast_signed() > 0
+    }
+
+    /// Whether its sender had yet to get a segment of the other side. Numbers that are far apart show nothing: a
+    /// firewall between two capture points may have rewritten them.
+    pub(crate) fn awaits(self, other: Self) -> bool {
+        const MAX_DISTANCE: u32 = 16 << 20;
+        other.sequence.wrapping_sub(self.acknowledgment) <= MAX_DISTANCE
+    }
+
+    /// Whether both sides agree that a segment of the other side was sent after this one had arrived.
+    pub(crate) fn precedes(self, other: Self) -> bool {
+        self.awaits(other) && other.acknowledges(self)
+    }
 }
 
 /// A packet.
@@ -156,7 +190,7 @@ pub struct End {
     pub first: Option<FirstClose>,
     /// The responder sent data.
     pub is_answered: bool,
-    /// All captured packets are from the same side.
+    /// The capture lacks the packets of one side.
     pub is_one_way: bool,
     /// For the forward and the backward stream: see [`End::lacks_last_bytes`].
     pub has_sent_more: [bool; 2],

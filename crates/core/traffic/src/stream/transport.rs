@@ -183,6 +183,22 @@ impl Transport {
         }
     }
 
+    /// Whether the capture lacks the packets of one side. A side whose peer waits for it in vain has sent none.
+    pub fn is_one_way(&self) -> bool {
+        let lacks_receiver = |(_, sender, receiver): &(Direction, &Peer, &Peer)| {
+            receiver.sent.packets == 0 && sender.sent.last_stall.is_none()
+        };
+        self.directions().iter().any(lacks_receiver)
+    }
+
+    /// Drops what was concluded from missing acknowledgments, because the capture lacks their direction.
+    pub(super) fn forget_acknowledgments(&mut self) {
+        for sent in [&mut self.client.sent, &mut self.server.sent] {
+            sent.unacknowledged = 0;
+            sent.last_stall = None;
+        }
+    }
+
     /// Each side as the sender, with the receiver.
     pub fn directions(&self) -> [(Direction, &Peer, &Peer); 2] {
         [(Direction::Forward, &self.client, &self.server), (Direction::Backward, &self.server, &self.client)]

@@ -337,7 +337,7 @@ fields! {
     Waited {
         name: "waited",
         forms: [DurationInMilliseconds: ["waited_ms"]],
-        about: "latency spent waiting for records or group members",
+        about: "latency spent waiting for records, members or a quota",
         ty: FieldType::Duration,
         extent: Extent::Message,
         only_in: Response,

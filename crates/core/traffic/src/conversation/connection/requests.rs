@@ -13,7 +13,7 @@ use crate::conversation::client_id::StoredId;
 use crate::conversation::context::{has_replica_id, leading_int};
 use crate::conversation::detect::Detection;
 use crate::conversation::fetch_sessions::{Fetch, FetchedTopics};
-use crate::conversation::in_flight::{Call, InFlightRequest, ReadsMetadataLog, Unpairable};
+use crate::conversation::in_flight::{Call, IdUse, InFlightRequest, ReadsMetadataLog, Unpairable};
 use crate::conversation::is_placeholder;
 use crate::conversation::message::{MessageKind, Unanswered};
 use crate::conversation::shared::{MessageSink, Shared};
@@ -122,7 +122,8 @@ impl KafkaConnection {
         });
         let is_replication = has_replica_id(key) && self.is_from_replica(fetched.as_ref(), &fit.layout, &frame);
         let stored_id = self.client_ids.store(client_id);
-        self.last_request = Some((key, version, correlation));
+        let previous = self.last_request.replace((key, version, correlation));
+        let id = IdUse::after(previous.map(|(.., correlation)| correlation), correlation, frame.resynced);
         if frame.resynced {
             self.resume(shared, &frame, &head, &fit.layout);
         }
@@ -160,6 +161,7 @@ impl KafkaConnection {
             let request = UnawaitedRequest {
                 index,
                 time: frame.time,
+                tcp: frame.tcp,
                 transfer: shared.origins.transfer(frame.time),
                 capture: shared.origins.capture(),
                 version,
@@ -183,9 +185,12 @@ impl KafkaConnection {
         let request = InFlightRequest {
             index,
             time: frame.time,
+            tcp: frame.tcp,
             transfer: shared.origins.transfer(frame.time),
             capture: shared.origins.capture(),
             call: Call::Api { key, version, correlation },
+            id,
+            follows_gap: frame.follows_gap,
             client_id: stored_id,
             known,
             subjects,
@@ -219,8 +224,8 @@ impl KafkaConnection {
         }
         let origins = std::mem::take(&mut shared.origins);
         if !self.has_start && !matches!(self.first_request, FirstRequest::Seen { .. }) {
-            let Frame { time, follows_gap, .. } = *frame;
-            self.first_request = FirstRequest::Seen { correlation: head.correlation, time, follows_gap };
+            let Frame { time, tcp, follows_gap, .. } = *frame;
+            self.first_request = FirstRequest::Seen { correlation: head.correlation, time, tcp, follows_gap };
             self.release_early(shared, Some(time));
         }
         self.search_again(shared, Side::Response, false);
@@ -247,9 +252,12 @@ impl KafkaConnection {
         let request = InFlightRequest {
             index,
             time: frame.time,
+            tcp: frame.tcp,
             transfer: shared.origins.transfer(frame.time),
             capture: shared.origins.capture(),
             call: Call::SaslToken,
+            id: IdUse::New,
+            follows_gap: frame.follows_gap,
             client_id: StoredId::Null,
             known,
             subjects: None,

@@ -9,15 +9,39 @@ use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
 use kafkascope_protocol::wire::frame::correlation_id;
 
 use super::secrets::{is_broker_token, seal_misplaced_token};
-use super::{FirstRequest, Frame, IdSource, Identity, KafkaConnection, Position, header_only};
+use super::{Frame, IdSource, Identity, KafkaConnection, Position, header_only};
 use crate::conversation::context::has_replica_id;
 use crate::conversation::in_flight::{Call, InFlightRequest, ReadsMetadataLog};
 use crate::conversation::message::{AnsweredRequest, MessageKind};
 use crate::conversation::search::{MAX_STEP, step};
 use crate::conversation::shared::{MessageSink, Shared};
 use crate::conversation::stream::Origins;
+use crate::conversation::throttle::{Mute, Throttle};
 use crate::conversation::timing::{Handling, Timing};
 use crate::conversation::topics::names_metadata_log;
+use crate::stream::TcpNumbers;
+
+/// The first captured request of a connection that is older than the capture.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum FirstRequest {
+    Awaited,
+    /// Many responses arrived without a request: the client's packets probably weren't captured.
+    Absent,
+    Seen {
+        correlation: i32,
+        time: Time,
+        tcp: TcpNumbers,
+        follows_gap: bool,
+    },
+}
+
+impl FirstRequest {
+    pub(super) fn give_up(&mut self) {
+        if matches!(self, Self::Awaited) {
+            *self = Self::Absent;
+        }
+    }
+}
 
 /// A response that waits for its request.
 #[derive(Debug)]
@@ -37,6 +61,7 @@ pub(super) struct LastResponse {
     /// Number and API of its request.
     request: Option<NonZeroU64>,
     key: Option<ApiKey>,
+    mute: Mute,
 }
 
 /// How long a response waits for its request, which may be after a gap that the reassembler has not given up on yet
@@ -59,12 +84,13 @@ impl KafkaConnection {
 
     pub(super) fn response<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
         if self.early.is_empty()
+            && !self.needs_later_requests(&frame)
             && let Some(request) = &self.take_request(shared, &frame, frame.bytes)
         {
             self.matched_response(shared, frame, request);
             return;
         }
-        if self.early.is_empty() && self.is_before_first_request(&frame, frame.bytes) {
+        if self.early.is_empty() && self.lacks_request(&frame, frame.bytes) {
             self.unmatched_response(shared, frame);
             return;
         }
@@ -81,6 +107,18 @@ impl KafkaConnection {
         }
     }
 
+    /// Whether only later requests can show which one a response answers.
+    #[inline]
+    fn needs_later_requests(&self, frame: &Frame<'_>) -> bool {
+        frame.follows_gap && self.in_flight.may_lack_request_of(frame.tcp)
+    }
+
+    /// Whether the request of a response is known to be missing, so that the response needn't wait for it.
+    fn lacks_request(&self, frame: &Frame<'_>, bytes: &[u8]) -> bool {
+        let is_id_reused = self.in_flight.oldest().is_some_and(|oldest| oldest.correlation() == correlation_id(bytes));
+        (is_id_reused && self.in_flight.are_later_than(bytes, frame.tcp)) || self.is_before_first_request(frame, bytes)
+    }
+
     /// Removes the request that a response answers.
     fn take_request<S: ?Sized>(
         &mut self,
@@ -91,13 +129,19 @@ impl KafkaConnection {
         if frame.resynced || bytes.len() < 8 {
             self.in_flight.miss_responses();
         }
+        if frame.follows_gap {
+            self.in_flight.skip_answered_in_gap(frame.tcp, frame.time);
+        }
+        if self.in_flight.are_later_than(bytes, frame.tcp) {
+            return self.unawaited.take(correlation_id(bytes)?, frame.tcp, self.last_answered);
+        }
         if frame.marks.has(Marks::UNSIZED) {
             let start = [&[0; 4], bytes.get(..4)?].concat();
-            return self.in_flight.take(&start, frame.time, &mut shared.spare.in_flight);
+            return self.in_flight.take(&start, frame.time, frame.tcp, &mut shared.spare.in_flight);
         }
-        let mut request = self.in_flight.take(bytes, frame.time, &mut shared.spare.in_flight);
+        let mut request = self.in_flight.take(bytes, frame.time, frame.tcp, &mut shared.spare.in_flight);
         if request.is_none() {
-            request = self.unawaited.take(correlation_id(bytes)?, self.last_answered);
+            request = self.unawaited.take(correlation_id(bytes)?, frame.tcp, self.last_answered);
         }
         request
     }
@@ -117,7 +161,6 @@ impl KafkaConnection {
     #[cold]
     fn retry_early<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, now: Option<Time>) {
         while let Some(early) = self.early.pop_front() {
-            let request = self.take_request(shared, &early.frame, &early.bytes);
             let waited = now.map(|now| now.since(early.frame.time));
             if self.early.len() >= MAX_BEFORE_FIRST.0 && waited > Some(MAX_BEFORE_FIRST.1) {
                 self.first_request.give_up();
@@ -125,8 +168,10 @@ impl KafkaConnection {
             let has_expired = waited.is_none_or(|waited| {
                 let is_awaited = !self.has_start && matches!(self.first_request, FirstRequest::Awaited);
                 let is_late = self.segments - early.arrived >= MAX_WAIT.0 || waited > MAX_WAIT.1;
-                (is_late && !is_awaited) || self.is_before_first_request(&early.frame, &early.bytes)
+                (is_late && !is_awaited) || self.lacks_request(&early.frame, &early.bytes)
             });
+            let is_undecided = !has_expired && self.needs_later_requests(&early.frame);
+            let request = if is_undecided { None } else { self.take_request(shared, &early.frame, &early.bytes) };
             if request.is_none() && !has_expired {
                 self.early.push_front(early);
                 return;
@@ -187,6 +232,7 @@ impl KafkaConnection {
             _ if self.has_start || self.last_answered > 0 => false,
             (FirstRequest::Awaited, _) => false,
             (FirstRequest::Absent, _) => true,
+            (FirstRequest::Seen { tcp, .. }, _) if frame.tcp.precedes(tcp) => true,
             // Correlation ids are usually sequential. Otherwise, fall back on timestamps.
             (FirstRequest::Seen { correlation: first, .. }, Some(id)) if step(first, id) <= MAX_STEP => false,
             (FirstRequest::Seen { correlation: first, .. }, Some(id)) if step(id, first) <= MAX_STEP => true,
@@ -282,7 +328,10 @@ impl KafkaConnection {
         let is_complete = self.requests.position != Position::Unknown
             && self.complete_from <= self.last_answered
             && (self.has_start || self.last_answered > 0);
-        let oldest = self.in_flight.oldest().filter(|request| is_complete && request.time <= frame.time)?;
+        if !is_complete || self.in_flight.are_later_than(frame.bytes, frame.tcp) {
+            return None;
+        }
+        let oldest = self.in_flight.oldest().filter(|request| request.time <= frame.time)?;
         match oldest.call {
             Call::Api { correlation, .. } if frame.bytes.len() >= 8 => Some(correlation),
             _ => None,
@@ -298,26 +347,37 @@ impl KafkaConnection {
         layout: &MessageLayout<'p>,
         request: Option<&InFlightRequest>,
     ) -> Option<AnsweredRequest> {
+        let throttle = Throttle::of(layout, frame.bytes);
+        let transfer = shared.origins.transfer(frame.time);
         let last = self.last_response.replace(LastResponse {
             time: frame.time,
             request: request.and_then(|request| NonZeroU64::new(request.index)),
             key: request.and_then(InFlightRequest::key),
+            mute: throttle.mute(frame.time.after(-transfer)),
         });
         let request = request?;
         let latency = frame.time.since(request.time);
         let queued = last.map_or(0, |last| last.time.since(request.time)).min(latency).max(0);
+        let mute = last.map_or(if self.has_start { Mute::Off } else { Mute::Unknown }, |last| last.mute);
         let last = last.filter(|_| queued > 0);
-        let transfer = shared.origins.transfer(frame.time);
-        let times = Handling { total: latency - queued, transfer, round_trip: self.connection.round_trip.unwrap_or(0) };
+        let mut throttled = mute.part_of(request.time.after(queued), frame.time);
+        let round_trip = self.connection.round_trip.unwrap_or(0);
+        let times = Handling { total: latency - queued - throttled, transfer, round_trip };
+        let polled =
+            request.wait.map_or(0, |wait| self.backlogs.waited(wait, times, &mut shared.picker, layout, frame.bytes));
+        if let Some(held) = throttle.held_within(layout, times.total - polled) {
+            throttled += held;
+            self.last_response = self.last_response.map(|own| LastResponse { mute: Mute::Off, ..own });
+        }
         let timing = Timing {
             is_cut: frame.is_cut,
-            follows_gap: frame.follows_gap,
+            // A client that is throttled now may well have been before.
+            follows_gap: frame.follows_gap || (mute == Mute::Unknown && throttle.is_announced()),
             queued,
             previous: last.and_then(|last| last.request),
             previous_key: last.and_then(|last| last.key),
-            waited: request
-                .wait
-                .map_or(0, |wait| self.backlogs.waited(wait, times, &mut shared.picker, layout, frame.bytes)),
+            waited: throttled + polled,
+            throttled,
             transfer: request.transfer.saturating_add(transfer),
             round_trip: self.connection.round_trip.and_then(NonZeroI64::new),
         };

@@ -8,7 +8,6 @@ use kafkascope_protocol::dissect::VALUES_PER_BYTE;
 use kafkascope_protocol::protocol::Catalog;
 
 use super::super::{Message, MessageAssembler, MessageSink, Options};
-use crate::capture::Location;
 use crate::stream::Direction::{self, Backward, Forward};
 use crate::stream::{Close, Connection, ConnectionId, Extent, Gap, GapCause, Origin, StreamSink};
 
@@ -46,7 +45,7 @@ impl<'p> Attack<'p> {
     fn send(&mut self, direction: Direction, bytes: &[u8], segment: usize) {
         for bytes in bytes.chunks(segment) {
             let offset = self.sent[direction as usize];
-            let origin = Origin { packet: 1, time: Time::default(), offset, place: Location::default(), record: 0 };
+            let origin = Origin { packet: 1, offset, ..Origin::default() };
             self.sent[direction as usize] += bytes.len() as u64;
             self.received += bytes.len() as u64;
             self.conversations.data(&self.connection, direction, bytes, origin);

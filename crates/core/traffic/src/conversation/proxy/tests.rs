@@ -1,7 +1,6 @@
 use kafkascope_base::time::Time;
 
 use super::*;
-use crate::capture::Location;
 use crate::stream::Close;
 
 const CONNECT: &[u8] = b"CONNECT broker:9092 HTTP/1.1\r\nHost: broker:9092\r\n\r\n";
@@ -47,7 +46,7 @@ fn receive(turns: &[&[u8]], length: usize) -> (Received, ProxyCounters) {
         let direction = [Direction::Forward, Direction::Backward][turn % 2];
         for segment in bytes.chunks(length) {
             let offset = sent[turn % 2];
-            let origin = Origin { packet: 1, time: Time::default(), offset, place: Location::default(), record: 0 };
+            let origin = Origin { packet: 1, offset, ..Origin::default() };
             streams.data(&connection, direction, segment, origin);
             sent[turn % 2] += segment.len() as u64;
         }

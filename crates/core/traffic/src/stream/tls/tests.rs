@@ -114,7 +114,7 @@ fn send(
         let (packet, time) = (connection.id.0, Time::default());
         match segment {
             Ok(bytes) => {
-                let origin = Origin { packet, time, offset: *offset, place: Location::UNKNOWN, record: 0 };
+                let origin = Origin { packet, time, offset: *offset, place: Location::UNKNOWN, ..Origin::default() };
                 decrypting.data(connection, *direction, bytes, origin);
                 *offset += bytes.len() as u64;
             }

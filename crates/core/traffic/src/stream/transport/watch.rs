@@ -164,13 +164,6 @@ impl Watch {
         first.waits = self.askers[0].state(waited_until, &self.voices[1]);
         second.waits = self.askers[1].state(waited_until, &self.voices[0]);
         let (mut client, mut server) = if is_initiator_first { (first, second) } else { (second, first) };
-        // Without the other direction, nothing is known about acknowledgments.
-        if client.packets == 0 || server.packets == 0 {
-            for sent in [&mut client, &mut server] {
-                sent.unacknowledged = 0;
-                sent.last_stall = None;
-            }
-        }
         if self.generator.is_some() {
             // Bytes are only acknowledged along with the next ones of the other side, which would look like stalls.
             for sent in [&mut client, &mut server] {
