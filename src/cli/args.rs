@@ -370,8 +370,8 @@ pub(crate) struct StatsArgs {
     /// Put the rows with the largest COLUMN first: bytes, p99, lag
     ///
     /// COLUMN is a title, or a key of the JSON output. `latency` and `delay` stand for their maximum. `p99` is that of
-    /// the delay, which leaves out waits for data or members; `'latency p99'` includes them. Fields can also be sorted by
-    /// `largest_record`, `age_min`, `age_mean` and `age_max`, which adds these columns.
+    /// the delay, which leaves out waits for data, members or quotas; `'latency p99'` includes them. Fields can also be
+    /// sorted by `largest_record`, `age_min`, `age_mean` and `age_max`, which adds these columns.
     #[arg(long, value_name = "COLUMN")]
     pub(crate) sort: Option<String>,
     /// Print only the first N rows

@@ -81,7 +81,10 @@ fn reordered_segments_do_not_hide_turns() {
 /// Both first members of a group wait for the 3 s of `group.initial.rebalance.delay.ms`.
 #[test]
 fn the_overview_names_the_waits_that_its_delays_leave_out() {
-    assert!(output_for(&["stats"], "consumer-lag").contains("Total waits for data or members: JoinGroup 6 s, Fetch "));
+    assert!(
+        output_for(&["stats"], "consumer-lag")
+            .contains("Total waits for data, members or quotas: JoinGroup 6 s, Fetch ")
+    );
 }
 
 /// Message 9 asks to join at 0.156 s, and 12 has the assignment at 0.394 s. At 3.2 s, a second member has the same instance id.

@@ -335,7 +335,10 @@ fn intervals_add_up_to_the_whole() {
 #[test]
 fn the_overview_explains_the_delay_and_how_to_get_all_rows() {
     let text = stdout(&["-q", "stats", project_path("captures/tour.pcapng").to_str().unwrap()]);
-    assert!(text.contains("\nDelay is the latency without waits for data, members or earlier requests\n"), "{text}");
+    assert!(
+        text.contains("\nDelay is the latency without waits for data, members, quotas or earlier requests\n"),
+        "{text}"
+    );
     assert!(text.contains("API (8 of 33)") && text.ends_with("add --by api, --by client and so on\n"), "{text}");
 }
 

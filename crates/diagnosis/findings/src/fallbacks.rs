@@ -25,7 +25,9 @@ pub(crate) fn drop_covered(cx: &Context<'_>, cases: &mut Vec<Case>) {
 /// Whether another case is certain to be shown, and is of a kind that can stand in for a fallback.
 fn says_more(other: &Case, fallback: &Case) -> bool {
     // The state of a node says more than the event that led to it.
-    let is_more_specific = !other.is_fallback || other.node.is_some() && fallback.node.is_none();
+    let is_of_node = other.node.is_some() && fallback.node.is_none();
+    let is_worse = other.node.is_none() && other.severity != Severity::Note && fallback.severity == Severity::Note;
+    let is_more_specific = !other.is_fallback || is_of_node || is_worse;
     let stays_marked = !other.needs_harm || other.is_prominent && other.info.severity == Severity::Note;
     other.is_marked() && stays_marked && is_more_specific
 }

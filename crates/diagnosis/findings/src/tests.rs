@@ -34,6 +34,7 @@ mod stale_connections;
 mod texts;
 mod timing;
 mod violations;
+mod waits;
 mod window;
 
 pub(crate) use self::members::*;

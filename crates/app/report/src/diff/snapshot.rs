@@ -71,7 +71,7 @@ impl Snapshot {
             || models.coverage.undecoded * LOSSY_ONE_IN > models.coverage.messages
             || summary.streams.gaps * LOSSY_ONE_IN > summary.messages.messages;
         let mut errors = HashMap::<Subject, Vec<(i64, u64)>>::default();
-        for ((Subject { client, host, .. }, code), count) in models.clients.errors.counts.rows() {
+        for ((Subject { client, host, .. }, code), count) in models.clients.errors.counts() {
             let subject = Subject { client: *client, host: *host, ..Subject::ALL };
             errors.entry(subject).or_default().push((*code, count.responses.count));
         }

@@ -46,8 +46,8 @@ impl SortBy {
     /// The name, and its meaning if readers could take it for another column.
     pub(crate) fn description(self) -> &'static str {
         match self {
-            Self::Latency => "latency: what the client waited, also for data or members",
-            Self::Delay => "delay: latency without waits for data, members or earlier requests",
+            Self::Latency => "latency: what the client waited, also for data, members or quotas",
+            Self::Delay => "delay: latency without waits for data, members, quotas or earlier requests",
             _ => self.name(),
         }
     }

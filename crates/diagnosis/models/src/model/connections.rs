@@ -136,10 +136,17 @@ impl Connections {
     }
 
     pub(super) fn exchange(&mut self, exchange: &Exchange<Observation<'_>>) {
+        if let Some(resend) = exchange.resends
+            && let Some(request) = exchange.request()
+            && !resend.was_rejected
+            && resend.connection.0 != request.connection
+            && let Some(former) = self.find(resend.connection.0)
+        {
+            former.resent_elsewhere.get_or_insert(request.time);
+        }
         if Trouble::is_in(exchange)
             && let Some(message) = exchange.request().or(exchange.response())
-            && let Some(position) = self.by_number.get(&message.connection)
-            && let Some(connection) = self.all.get_mut(*position)
+            && let Some(connection) = self.find(message.connection)
         {
             connection.add_trouble(exchange);
         }
@@ -202,6 +209,10 @@ impl Connections {
             self.all.len() - 1
         });
         self.all.get_mut(position)
+    }
+
+    fn find(&mut self, number: u64) -> Option<&mut Connection> {
+        self.all.get_mut(*self.by_number.get(&number)?)
     }
 
     fn entry(&mut self, number: u64, client: SocketAddr, broker: SocketAddr) -> Option<&mut Connection> {

@@ -13,6 +13,7 @@ use std::net::{IpAddr, SocketAddr};
 use foldhash::fast::RandomState;
 use foldhash::{HashMap, HashSet};
 use indexmap::IndexMap;
+use kafkascope_base::time::Time;
 
 pub use self::encrypted::{Encrypted, Traffic};
 pub use self::listeners::ListenerSecurity;
@@ -145,6 +146,23 @@ impl<'m> Connectivity<'m> {
     /// The connections and attempts from one host to one broker, oldest first.
     pub fn on_path(&self, path: Path) -> &[&'m Connection] {
         self.by_path.get(&path).map_or(&[], Vec::as_slice)
+    }
+
+    /// When a client went on with another connection, although the capture has no end of the one with its overdue requests.
+    pub fn abandoned(&self, connection: &Connection) -> Option<Time> {
+        /// This bounds the work. A client that has given up connects again at once.
+        const MAX_COMPARED: usize = 256;
+
+        let asked = connection.overdue_requests()?.first()?;
+        let resent = connection.resent_elsewhere.filter(|time| *time > asked);
+        if !connection.may_hide_close() {
+            return resent;
+        }
+        let on_path = self.on_path(connection.path());
+        let mut later =
+            on_path.iter().skip(on_path.partition_point(|other| other.opened() <= asked)).take(MAX_COMPARED);
+        let successor = later.find(|other| other.has_start() && other.instance() == connection.instance());
+        successor.map(|other| other.opened()).into_iter().chain(resent).min()
     }
 
     pub fn failed_attempts(&self) -> &[Attempts] {

@@ -219,7 +219,7 @@ impl<'a> ConnectionRow<'a> {
 
     /// The transport, if both directions were captured. Only the acknowledgments show what became of a segment.
     fn two_way(&self) -> Option<&'a Transport> {
-        self.real().filter(|tcp| tcp.client.sent.packets > 0 && tcp.server.sent.packets > 0)
+        self.real().filter(|tcp| !tcp.is_one_way())
     }
 
     fn tls(&self) -> Option<&'a Handshake> {

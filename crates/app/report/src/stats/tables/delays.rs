@@ -15,7 +15,7 @@ use crate::stats::entry::{Entry, OTHERS};
 use crate::stats::source::Source;
 use crate::wording::{brief, listed};
 
-const DELAY_LEGEND: &str = "Delay is the latency without waits for data, members or earlier requests";
+const DELAY_LEGEND: &str = "Delay is the latency without waits for data, members, quotas or earlier requests";
 const MAX_WAITING_APIS: usize = 3;
 
 /// An API or a broker.
@@ -62,7 +62,7 @@ pub(in crate::stats) fn legend(source: &Source<'_, '_>) -> Vec<String> {
     let mut lines = vec![DELAY_LEGEND.to_owned()];
     if !waits.is_empty() {
         let texts = waits.iter().map(|(Reverse(waited), api)| format!("{api} {}", brief(*waited)));
-        lines.push(format!("Total waits for data or members: {}", listed(texts, MAX_WAITING_APIS)));
+        lines.push(format!("Total waits for data, members or quotas: {}", listed(texts, MAX_WAITING_APIS)));
     }
     lines
 }

@@ -47,7 +47,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
 /// The responses with errors that may tell why a broker stopped, by broker and error code.
 fn telling_errors(cx: &Context<'_>) -> Ordered<(SocketAddr, i64), Tally> {
     let mut by_broker = Ordered::<_, Tally>::default();
-    for (&(_, code), errors) in cx.clients.errors.counts.rows() {
+    for (&(_, code), errors) in cx.clients.errors.counts() {
         let is_telling = is_general(code) && !USUAL_WHEN_STOPPING.contains(&code);
         if is_telling && let Some(broker) = errors.responses.common(|peers| Some(peers.broker)) {
             by_broker.entry((broker, code)).or_default().append(&errors.responses);

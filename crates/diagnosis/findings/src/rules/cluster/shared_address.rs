@@ -41,7 +41,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
 /// The number of responses in each cluster that say that a request has reached the wrong broker.
 fn count_refusals(cx: &Context<'_>) -> HashMap<ClusterKey, u64> {
     let mut counts = HashMap::default();
-    for ((subject, code), errors) in cx.clients.errors.counts.rows() {
+    for ((subject, code), errors) in cx.clients.errors.counts() {
         if !matches!(*code, NOT_LEADER_OR_FOLLOWER | NOT_COORDINATOR) || is_due_to_restart(cx, &errors.responses) {
             continue;
         }

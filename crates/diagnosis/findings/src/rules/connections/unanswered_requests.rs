@@ -32,11 +32,14 @@ figures! {
         /// The number of requests for each reason that has ended a wait.
         closed_by_broker: Option<u64>,
         closed_by_client: Option<u64>,
+        abandoned: Option<u64>,
         skipped: Option<u64>,
+        retransmitted: Option<u64>,
         still_waiting: Option<u64>,
         /// That reason, if it is the same for all.
         all_closed_by_broker: bool,
         all_closed_by_client: bool,
+        all_abandoned: bool,
         all_skipped: bool,
         all_still_waiting: bool,
         were_arriving: bool,
@@ -48,7 +51,11 @@ figures! {
 enum Reason {
     ClosedByClient,
     ClosedByBroker,
+    /// The client went on with another connection.
+    Abandoned,
     Skipped,
+    /// The capture ended while TCP repeated the request. The client may have given up before.
+    Retransmitted,
     EndOfCapture,
 }
 
@@ -132,7 +139,11 @@ impl Wait {
     fn on(cx: &Context<'_>, connection: &Connection, trouble: &Trouble) -> Option<Self> {
         let start = trouble.overdue().tally.first()?;
         let (reason, end) = match connection.closed {
-            None => (Reason::EndOfCapture, trouble.cut_off()?.end),
+            None => match cx.connectivity.abandoned(connection) {
+                Some(time) => (Reason::Abandoned, time),
+                None if connection.may_hide_close() => (Reason::Retransmitted, trouble.cut_off()?.end),
+                None => (Reason::EndOfCapture, trouble.cut_off()?.end),
+            },
             Some((closed, Some(Side::Request))) => (Reason::ClosedByClient, closed),
             // Requests that cross the broker's FIN were never processed. But one that was still being sent may be the reason for
             // it, although its last bytes came later.
@@ -149,6 +160,7 @@ impl Wait {
         let usual = trouble.cut_off().map_or(MIN_WAIT, |cut_off| cut_off.max_wait + LONG_WAIT);
         match self.reason {
             Reason::ClosedByBroker => Duration::ZERO,
+            Reason::Abandoned => MIN_WAIT,
             Reason::ClosedByClient if may_have_abandoned(cx, client, trouble.overdue(), self.end) => {
                 usual.max(LONG_WAIT)
             }
@@ -238,16 +250,20 @@ fn report<'c>(
     if requests.has_tokens {
         apis.push("SaslToken".to_owned());
     }
+    let is_wait_known = unanswered.count(Reason::Retransmitted).is_none();
     let figures = NoResponse {
         apis: apis.iter().cloned().collect(),
         largest: may_be_too_large.then(|| units::text(units::bytes, requests.largest)),
-        longest: unanswered.has_long_wait().then_some(unanswered.longest_wait),
+        longest: (unanswered.has_long_wait() && is_wait_known).then_some(unanswered.longest_wait),
         closed_by_broker: unanswered.count(Reason::ClosedByBroker),
         closed_by_client: unanswered.count(Reason::ClosedByClient),
+        abandoned: unanswered.count(Reason::Abandoned),
         skipped: unanswered.count(Reason::Skipped),
+        retransmitted: unanswered.count(Reason::Retransmitted),
         still_waiting: unanswered.count(Reason::EndOfCapture),
         all_closed_by_broker: unanswered.all_have(Reason::ClosedByBroker),
         all_closed_by_client: unanswered.all_have(Reason::ClosedByClient),
+        all_abandoned: unanswered.all_have(Reason::Abandoned),
         all_skipped: unanswered.all_have(Reason::Skipped),
         all_still_waiting: unanswered.all_have(Reason::EndOfCapture),
         were_arriving,
@@ -259,7 +275,7 @@ fn report<'c>(
         let are_too_large = if may_be_too_large { seen(were_arriving) } else { Some(false) };
         case.variant("closed").situation("the requests are too large", are_too_large);
     }
-    let has_given_up = unanswered.count(Reason::ClosedByClient).is_some();
+    let has_given_up = unanswered.count(Reason::ClosedByClient).or(unanswered.count(Reason::Abandoned)).is_some();
     case.situation("the broker skipped them", unanswered.all_have(Reason::Skipped));
     case.situation(
         "it gave up early",

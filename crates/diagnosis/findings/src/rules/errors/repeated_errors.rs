@@ -2,13 +2,24 @@
 //! its attempts fail for `seconds`, or it is an application whose library gives up at this error.
 //!
 //! Errors that have a rule of their own are left out, and so are those that pass while a client starts. It is only a
-//! warning if a retry succeeds in the end, or if just administrative requests fail.
+//! warning if a retry succeeds in the end, or if just administrative requests fail. Errors after which a client starts
+//! over count if nothing succeeds in between for `seconds`, and no other finding is about their subject.
 
 use kafkascope_models::observation::Symbol;
 use kafkascope_models::scene::Failure;
 
 use super::common::{add_failure, broker_message, is_final_for_application, is_general, meaning, successful_retry};
 use crate::prelude::*;
+
+/// After these errors, a client opens a new session or joins its group again.
+const RESTARTS: [i64; 6] = [
+    SHARE_SESSION_NOT_FOUND,
+    INVALID_SHARE_SESSION_EPOCH,
+    ILLEGAL_GENERATION,
+    UNKNOWN_MEMBER_ID,
+    FENCED_MEMBER_EPOCH,
+    STALE_MEMBER_EPOCH,
+];
 
 figures! {
     /// An error, and what it means in the broker's words or in ours.
@@ -33,12 +44,17 @@ figures! {
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for failure in cx.failures {
-        if !is_general(failure.code) || failure.is_of_startup {
+        let is_restart = RESTARTS.contains(&failure.code);
+        if !(is_general(failure.code) || is_restart) || failure.is_of_startup {
             continue;
         }
         let burst = failure.errors.bursts.longest();
         let is_repeated = burst.responses.count >= cx.threshold("count");
-        let is_lasting = is_final_for_application(failure) || burst.failing >= cx.duration_threshold("seconds");
+        let is_lasting = if is_restart {
+            burst.longest >= cx.duration_threshold("seconds")
+        } else {
+            is_final_for_application(failure) || burst.failing >= cx.duration_threshold("seconds")
+        };
         if !is_repeated || !is_lasting {
             continue;
         }
@@ -52,6 +68,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         };
         let case = add_failure(cx, cases, failure, &burst.responses, figures);
         case.situation("the broker gave a reason", has_reason);
+        case.is_fallback = is_restart;
         // An outage only explains errors that can end with it.
         if !failure.is_retried {
             case.can_follow = |cause| cause != "broker-outage";

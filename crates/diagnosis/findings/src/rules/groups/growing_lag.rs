@@ -137,8 +137,8 @@ fn severity(cx: &Context<'_>, lag: &GrowingLag<'_>, group_growth: u64) -> Option
 fn add_growing<'c>(cases: &'c mut Cases, subject: Subject, flow: &Flow<'_>, lag: &GrowingLag<'_>) -> &'c mut Case {
     let worst = lag.worst_partitions();
     let Trend { start, duration, .. } = lag.trend;
-    let gets_nothing =
-        agreed(worst.iter().map(|progress| progress.is_asked_for_in_vain(start, duration))) == Some(true);
+    let is_in_vain = |progress: &&Progress<'_>| progress.is_asked_for_in_vain(start, duration) == Some(true);
+    let gets_nothing = !worst.is_empty() && worst.iter().all(is_in_vain);
     let skew = skew(flow, &worst);
     let is_hot = skew.is_some();
     let figures = FallingBehind {
@@ -148,7 +148,7 @@ fn add_growing<'c>(cases: &'c mut Cases, subject: Subject, flow: &Flow<'_>, lag:
         from: lag.trend.from,
         to: lag.trend.to,
         period: duration,
-        gets_nothing,
+        gets_nothing: lag.partitions.iter().all(is_in_vain),
         skew,
     };
     let case = add(cases, subject, lag.stage, &lag.partitions, figures);

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 
 use kafkascope_base::units;
 use kafkascope_models::model::{Path, SlowTransfer, with_transports};
-use kafkascope_traffic::stream::{Direction, ObstacleKind, Stall};
+use kafkascope_traffic::stream::{Direction, ObstacleKind, Stall, Transport};
 
 use super::common::StallExt;
 use crate::prelude::*;
@@ -24,6 +24,8 @@ figures! {
         has_data: bool,
         attempts: u64,
         has_ended: bool,
+        /// Another connection between the two machines has worked in that time.
+        is_partial: bool,
     }
 
     #[fills("Summary: loss, closed, sender, unscaled, fetch-buffers, produce-buffers, replica-buffers, link")]
@@ -53,7 +55,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (path, connections) in cx.connectivity.paths() {
         let stalls = long_stalls(cx, connections, threshold);
         if !stalls.is_empty() {
-            report_stalls(cases, path, &stalls);
+            report_stalls(cases, path, &stalls, connections);
         } else if let Some((connection, transfer)) = slowest_transfer(connections)
             && transfer.duration >= threshold
             && !may_be_due_to_receiver(connection, transfer)
@@ -88,7 +90,7 @@ fn long_stalls<'a>(cx: &Context<'_>, connections: &[&'a Connection], threshold: 
     stalls
 }
 
-fn report_stalls(cases: &mut Cases, path: Path, stalls: &[ProvenStall<'_>]) {
+fn report_stalls(cases: &mut Cases, path: Path, stalls: &[ProvenStall<'_>], connections: &[&Connection]) {
     let mut tally = Tally::default();
     for ProvenStall { connection, stall, .. } in stalls {
         tally.add_packets(connection.peers(), stall.evidence());
@@ -97,6 +99,7 @@ fn report_stalls(cases: &mut Cases, path: Path, stalls: &[ProvenStall<'_>]) {
     // Of equally long stalls, the first one is described.
     let Some(longest) = stalls.iter().rev().max_by_key(|proven| proven.stall.waited()) else { return };
     let stall = longest.stall;
+    let is_partial = with_transports(connections).any(|(_, transport)| works_during(transport, &stall));
     let figures = NoAcknowledgment {
         from: longest.sender,
         to: longest.receiver,
@@ -106,8 +109,27 @@ fn report_stalls(cases: &mut Cases, path: Path, stalls: &[ProvenStall<'_>]) {
         has_data: stall.has_data(),
         attempts: u64::from(stall.repeats) + 1,
         has_ended: longest.has_ended,
+        is_partial,
     };
-    cases.add_absence(Subject::path(path), &tally, longest.watched, figures).extent(stall.waited());
+    let case = cases.add_absence(Subject::path(path), &tally, longest.watched, figures);
+    case.extent(stall.waited()).situation("other connections worked", is_partial);
+}
+
+/// Whether a connection got packets through in the midst of a stall of another one. TCP backs off, so a stall outlasts
+/// its cause by up to half of its time. Only the first half counts.
+fn works_during(transport: &Transport, stall: &Stall) -> bool {
+    let start = stall.start.time;
+    let middle = start + stall.waited() / 2;
+    let sides = [&transport.client.sent, &transport.server.sent];
+    let mut own_stalls = sides.iter().flat_map(|sent| sent.longest_stall.into_iter().chain(sent.last_stall));
+    let was_held_up = own_stalls.any(|own| own.is_proven() && own.start.time < middle && own.end() > start);
+    if was_held_up || sides.iter().any(|sent| sent.segments == 0) || transport.opened.time >= middle {
+        return false;
+    }
+    // Without a long pause, it must have had traffic in that time.
+    let is_busy = transport.last >= middle && Duration::from_nanoseconds(transport.longest_idle) < stall.waited() / 2;
+    let is_established_meanwhile = transport.opened.time > start && transport.client.sent.syns == 1;
+    is_busy || is_established_meanwhile
 }
 
 fn slowest_transfer<'a>(connections: &[&'a Connection]) -> Option<(&'a Connection, SlowTransfer)> {

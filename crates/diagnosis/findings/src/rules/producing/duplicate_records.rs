@@ -13,7 +13,7 @@ figures! {
     struct Duplicates { resent: u64, records: u64, possible: Option<u64> }
 
     #[fills("Summary: possible")]
-    struct PossibleDuplicates { possible: u64 }
+    struct PossibleDuplicates { resent: u64, possible: u64, are_all_possible: bool }
 }
 
 /// The retries of a producer in all partitions of a topic.
@@ -35,7 +35,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
                 Duplicates { resent: retries.resent, records: retries.duplicates, possible: unless_zero(possible) };
             cases.add(writer.subject(), &retries.proving_requests, figures)
         } else if possible > 0 {
-            cases.add(writer.subject(), &retries.requests, PossibleDuplicates { possible }).severity(Severity::Note)
+            let resent = retries.resent.max(possible);
+            let figures = PossibleDuplicates { resent, possible, are_all_possible: possible == resent };
+            cases.add(writer.subject(), &retries.requests, figures).severity(Severity::Note)
         } else {
             continue;
         };

@@ -18,6 +18,8 @@ pub struct Calls {
     pub failures: u64,
     /// Number of requests whose connection the broker closed instead of answering, and of writes that the client gave up.
     pub(super) dropped: u64,
+    /// Number of responses whose end never came.
+    pub cut_off: u64,
     /// The first request or response.
     pub first: Reference,
     /// The last request that did more than close a fetch session, or else the first message.
@@ -38,6 +40,7 @@ impl Calls {
             bytes: 0,
             failures: 0,
             dropped: 0,
+            cut_off: 0,
             first: first.reference(),
             last: first.reference(),
             error: None,
@@ -52,6 +55,7 @@ impl Calls {
         self.failures += u64::from(message.has_failure());
         if !message.is_request() {
             self.error = message.error();
+            self.cut_off += u64::from(message.is_unfinished);
         } else if !only_closes_fetch_session(message) {
             self.last = message.reference();
         }

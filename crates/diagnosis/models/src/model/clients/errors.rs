@@ -14,7 +14,9 @@ use kafkascope_base::bounded::SmallTable;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
-use kafkascope_query::codes::{GROUP_ID_NOT_FOUND, REQUEST_TIMED_OUT, TOPIC_AUTHORIZATION_FAILED};
+use kafkascope_query::codes::{
+    CONCURRENT_TRANSACTIONS, GROUP_ID_NOT_FOUND, REQUEST_TIMED_OUT, TOPIC_AUTHORIZATION_FAILED,
+};
 
 use self::count::MAX_BURST_PAUSE;
 pub use self::count::{ErrorBurst, ErrorCount};
@@ -31,11 +33,10 @@ const MAX_BACKOFF: Duration = Duration::SECOND;
 const MAX_UNRESOLVED: usize = 1 << 17;
 const MAX_UNRESOLVED_PER_TARGET: usize = 8;
 
-/// Errors that aren't steps of the protocol.
+/// Errors that aren't steps of the protocol, and steps that don't end.
 #[derive(Debug, Default)]
 pub struct Errors {
-    /// The errors by subject and code. A subject is an instance, usually with a topic, group or transactional id.
-    pub counts: SmallTable<(Subject, i64), ErrorCount>,
+    pub(super) counts: SmallTable<(Subject, i64), ErrorCount>,
     pub statuses: Statuses,
     unresolved: HashMap<Instance, HashMap<Target, Vec<Unresolved>>>,
     unresolved_count: usize,
@@ -53,6 +54,11 @@ struct Unresolved {
 }
 
 impl Errors {
+    /// The errors by subject and code. A subject is an instance, usually with a topic, group or transactional id.
+    pub fn counts(&self) -> impl Iterator<Item = (&(Subject, i64), &ErrorCount)> {
+        self.counts.rows().filter(|((_, code), errors)| !is_brief_step(*code, errors))
+    }
+
     pub(super) fn response(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>) {
         if let Some(request) = request
             && request.key == Some(ApiKey::STREAMS_GROUP_HEARTBEAT)
@@ -85,8 +91,13 @@ impl Errors {
             let name = subject.topic.or(subject.transaction).or(subject.group);
             let partition = if subject.topic.is_some() { row.int(Field::Partition) } else { None };
             let whole_subject = Target { name, partition: None };
-            // A Metadata request names whole topics.
-            let target = if is_lookup(response) { whole_subject } else { Target { name, partition } };
+            let target = match error.int() {
+                // This is about the transaction, whichever partitions the next request has.
+                CONCURRENT_TRANSACTIONS => Target::WHOLE_REQUEST,
+                // A Metadata request names whole topics.
+                _ if is_lookup(response) => whole_subject,
+                _ => Target { name, partition },
+            };
             let target_of_row = Target { name: row.name(Field::Topic), partition: row.int(Field::Partition) };
             failed.extend([target, target_of_row, whole_subject, Target::WHOLE_REQUEST]);
             if is_expected(error, request) || is_about_new_settings(response, error) {
@@ -174,10 +185,19 @@ impl Unresolved {
     }
 }
 
-/// Whether an error is part of normal operation. Clients and tools look up groups that don't exist yet, and a group may
-/// be gone when a member leaves it.
+/// Producers retry while the markers of their last transaction are written, which is routine as long as it ends soon.
+fn is_brief_step(code: i64, errors: &ErrorCount) -> bool {
+    code == CONCURRENT_TRANSACTIONS && errors.bursts.longest().longest < ErrorBurst::NOTABLE
+}
+
+/// Whether an error is part of normal operation, however often it comes. Clients and tools look up groups that don't
+/// exist yet, and a group may be gone when a member leaves it.
 fn is_expected(error: &Fact<'_>, request: Option<&Observation<'_>>) -> bool {
-    error.is_routine() || (error.int() == GROUP_ID_NOT_FOUND && !request.is_some_and(wants_membership))
+    match error.int() {
+        CONCURRENT_TRANSACTIONS => false,
+        GROUP_ID_NOT_FOUND => !request.is_some_and(wants_membership),
+        _ => error.is_routine(),
+    }
 }
 
 /// Whether an error only says that the creator of a topic may not see its settings. The topic was created.

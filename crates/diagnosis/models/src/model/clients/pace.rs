@@ -230,7 +230,7 @@ impl Pace {
         self.clock.add(State::Transfer, first_byte..request.time);
         self.write_latencies.add(Duration::from_nanoseconds(answer.latency));
         if request.has_records() {
-            self.data.add(request, request.time.min(first_byte)..response.time, waited);
+            self.data.add(request, request.time.min(first_byte)..response.time, Duration::ZERO);
             self.data.transfer += transfer;
             self.data.service += (response.time - service_start).max(Duration::ZERO);
         }
@@ -251,9 +251,11 @@ impl Pace {
             return;
         }
         // A broker that already had the records didn't wait for them.
-        let waited = if served.had_backlog { Duration::ZERO } else { Duration::from_nanoseconds(answer.timing.waited) };
+        let waited =
+            if served.had_backlog { Duration::ZERO } else { Duration::from_nanoseconds(answer.timing.polled()) };
         let transfer = Duration::from_nanoseconds(answer.timing.transfer);
-        let service_start = request.time + Duration::from_nanoseconds(answer.timing.queued) + waited;
+        let held_up = Duration::from_nanoseconds(answer.timing.queued + answer.timing.throttled);
+        let service_start = request.time + held_up + waited;
         let first_byte = response.time - transfer;
         self.clock.add(State::LongPoll, request.time..service_start);
         self.clock.add(State::Broker, service_start..first_byte);
@@ -385,5 +387,6 @@ fn is_underfilled(response: &Observation<'_>, answer: &AnsweredRequest) -> bool 
     let bytes: u64 = response.carried.iter().map(|carried| carried.all.bytes).sum();
     // The broker's timer counts whole milliseconds.
     let full_wait = Duration::from_milliseconds(wait.max_ms.into()) - Duration::MILLISECOND;
-    bytes < u64::from(wait.min_bytes) && Duration::from_nanoseconds(answer.latency) >= full_wait
+    bytes < u64::from(wait.min_bytes)
+        && Duration::from_nanoseconds(answer.latency - answer.timing.throttled) >= full_wait
 }

@@ -78,6 +78,10 @@ pub struct Connection {
     pub(crate) last_correlation: Option<i32>,
     /// The time of the last response, or of a later request that needs no response.
     pub(crate) answered: Option<Time>,
+    /// The end of the throttle time in the last response that had one.
+    muted_until: Option<Time>,
+    /// When the client first sent a batch on another connection for which it had got no response on this one.
+    pub(crate) resent_elsewhere: Option<Time>,
     /// A message of the connection matches the filter.
     pub is_selected: bool,
 
@@ -221,6 +225,13 @@ impl Connection {
         sides.into_iter().filter_map(|(peer, side)| Some((peer.sent.closed?, side))).min_by_key(|(mark, _)| mark.time)
     }
 
+    /// Whether the client keeps sending data that isn't acknowledged. Its FIN would wait behind that data, so the capture
+    /// doesn't show whether it has closed the connection.
+    pub fn may_hide_close(&self) -> bool {
+        let stall = self.transport.as_ref().and_then(|transport| transport.client.sent.last_stall);
+        self.closed.is_none() && stall.is_some_and(|stall| stall.size > 0 && stall.repeats > 0)
+    }
+
     /// For how long the connection had been unused when it was closed; `None` if a request was waiting. Later requests
     /// don't count, since clients that don't notice the end send another one.
     pub fn idle_before(&self, closed: Time) -> Option<Duration> {
@@ -326,6 +337,8 @@ impl Connection {
             last: Time::default(),
             last_correlation: None,
             answered: None,
+            muted_until: None,
+            resent_elsewhere: None,
             is_selected: false,
             progress: Progress::None,
             greeting: None,
@@ -438,6 +451,9 @@ impl Connection {
     #[inline]
     fn add_response(&mut self, response: &Observation<'_>) {
         self.answered = Some(response.time);
+        if let Some(throttle_time) = response.top().int(Field::Throttle) {
+            self.muted_until = Some(response.time + Duration::from_milliseconds(throttle_time));
+        }
         self.progress = self.progress.max(Progress::of(response.key));
         match response.key {
             Some(ApiKey::METADATA) if !response.has(Field::Error) => self.metadata_responses += 1,
@@ -455,7 +471,7 @@ impl Connection {
     }
 
     pub(super) fn add_trouble(&mut self, exchange: &Exchange<Observation<'_>>) {
-        self.trouble.get_or_insert_default().add(exchange);
+        self.trouble.get_or_insert_default().add(exchange, self.muted_until);
     }
 
     pub(super) fn add_event(&mut self, event: &ConnectionEvent) {

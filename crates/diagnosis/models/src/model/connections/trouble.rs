@@ -42,7 +42,7 @@ pub struct LostRequest {
 #[derive(Debug, Clone, Copy)]
 pub struct CutOffWait {
     pub end: Time,
-    /// For how long the request had allowed the broker to wait.
+    /// For how long the request had allowed the broker to wait, or a quota had demanded that.
     pub max_wait: Duration,
 }
 
@@ -142,15 +142,16 @@ impl Trouble {
         login_error(response).is_some() || slow_transfer_time(response).is_some()
     }
 
-    pub(super) fn add(&mut self, exchange: &Exchange<Observation<'_>>) {
-        self.add_unanswered(exchange);
+    /// Until `muted_until`, a quota keeps the broker from reading requests.
+    pub(super) fn add(&mut self, exchange: &Exchange<Observation<'_>>, muted_until: Option<Time>) {
+        self.add_unanswered(exchange, muted_until);
         if let Some(response) = exchange.response() {
             self.add_refused_login(exchange.request(), response);
             self.add_slow_transfer(exchange, response);
         }
     }
 
-    fn add_unanswered(&mut self, exchange: &Exchange<Observation<'_>>) {
+    fn add_unanswered(&mut self, exchange: &Exchange<Observation<'_>>, muted_until: Option<Time>) {
         let Some(request) = exchange.request() else { return };
         let Outcome::Unanswered(reason, end) = exchange.outcome else { return };
         if exchange.outcome.is_lost() {
@@ -158,14 +159,20 @@ impl Trouble {
                 LostRequest { request: request.reference(), version: request.version, is_removed: request.is_removed };
             self.first_lost.get_or_insert(lost);
         }
+        let throttled = muted_until.map_or(Duration::ZERO, |time| (time - request.time).max(Duration::ZERO));
+        // A client that gives up during the throttle time has lost its request all the same.
+        let is_throttled = reason == Unanswered::EndOfCapture
+            && throttled.is_positive()
+            && end - request.time < throttled + LONG_POLL_MARGIN;
         if reason == Unanswered::Skipped {
             self.skipped.add(request);
-        } else if may_be_held_until(request, end) {
+        } else if is_throttled || may_be_held_until(request, end) {
             self.is_held = self.overdue.tally.count == 0;
         } else if !self.is_held {
             self.overdue.add(request);
             if reason == Unanswered::EndOfCapture {
-                self.cut_off.get_or_insert(CutOffWait { end, max_wait: max_wait(request).unwrap_or_default() });
+                let max_wait = throttled + max_wait(request).unwrap_or_default();
+                self.cut_off.get_or_insert(CutOffWait { end, max_wait });
             }
         }
     }

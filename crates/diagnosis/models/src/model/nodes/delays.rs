@@ -154,6 +154,8 @@ fn is_prompt(response: &Observation<'_>) -> bool {
             | ApiKey::HEARTBEAT
             | ApiKey::INIT_PRODUCER_ID
             | ApiKey::ADD_PARTITIONS_TO_TXN
+            | ApiKey::ADD_OFFSETS_TO_TXN
+            | ApiKey::SHARE_ACKNOWLEDGE
             | ApiKey::TXN_OFFSET_COMMIT
             | ApiKey::END_TXN,
         ) => true,

@@ -85,10 +85,11 @@ impl Nodes {
         let (_, server) = self.servers.row(response.broker);
         server.set_cluster(response.cluster);
         server.response(request, response);
-        if !is_produce_or_fetch(response) {
+        if !is_for_leader(response) {
             return;
         }
-        if !response.is_of_metadata_log && request.is_some_and(|request| is_from_leader(request, response)) {
+        let is_of_log = is_produce_or_fetch(response) && !response.is_of_metadata_log;
+        if is_of_log && request.is_some_and(|request| is_from_leader(request, response)) {
             server.serving.add(response.time, MAX_SERVING_PAUSE);
         }
         // Brokers and controllers fetch, too, and find new leaders in other ways.
@@ -98,7 +99,7 @@ impl Nodes {
             if !matches!(code, NOT_LEADER_OR_FOLLOWER | FENCED_LEADER_EPOCH) {
                 continue;
             }
-            if !response.is_of_metadata_log {
+            if is_of_log {
                 server.declining.add(response.time, MAX_ERROR_PAUSE);
             }
             if is_for_client && let Some(place) = row.place() {
@@ -111,6 +112,26 @@ impl Nodes {
 
 fn is_produce_or_fetch(message: &Observation<'_>) -> bool {
     matches!(message.key, Some(ApiKey::PRODUCE | ApiKey::FETCH))
+}
+
+/// Whether clients send requests of its API to the leaders of their partitions.
+fn is_for_leader(message: &Observation<'_>) -> bool {
+    const DELETE_RECORDS: ApiKey = ApiKey(21);
+    const DESCRIBE_PRODUCERS: ApiKey = ApiKey(61);
+
+    matches!(
+        message.key,
+        Some(
+            ApiKey::PRODUCE
+                | ApiKey::FETCH
+                | ApiKey::LIST_OFFSETS
+                | ApiKey::OFFSET_FOR_LEADER_EPOCH
+                | ApiKey::SHARE_FETCH
+                | ApiKey::SHARE_ACKNOWLEDGE
+                | DELETE_RECORDS
+                | DESCRIBE_PRODUCERS
+        )
+    )
 }
 
 /// Whether a response comes from the leader of its partitions. A consumer with a rack may be fetching from a follower.

@@ -6,7 +6,7 @@ use kafkascope_base::time::Time;
 use kafkascope_query::fetch_history::{FetchHistory, FetchStep, Served};
 
 use super::wire::Boundary;
-use crate::model::common::{Offset, Tally};
+use crate::model::common::{Offset, Ranges, Tally};
 use crate::observation::{Fact, Field, Observation, Row, Symbol};
 
 /// One or two short commits may be of a record that is still being processed.
@@ -19,6 +19,8 @@ pub struct Position {
     pub first_start: Option<Box<FirstStart>>,
     group: Option<Symbol>,
     pub(super) last_lookup: Option<OffsetLookup>,
+    /// The offsets of the records that it has got.
+    pub(super) fetched: Ranges,
     last_delivery: Option<Delivery>,
     /// The last delivery reached the high watermark.
     is_caught_up: bool,

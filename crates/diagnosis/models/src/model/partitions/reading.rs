@@ -196,11 +196,13 @@ impl Reading {
         self.watermarks.is_selected |= response.is_match;
     }
 
-    /// Adds the partition of a response. Returns the offset after its last record for the application.
+    /// Adds the partition of a response. Returns the offset after its last record for the application. `fetched` has
+    /// the records that the consumer has got on any connection.
     pub(super) fn add<'p>(
         &mut self,
         fetch: &mut FetchExchange<'_, 'p>,
         data: &PartitionData<'_, 'p>,
+        fetched: Option<&mut Ranges>,
     ) -> Option<Offset> {
         let response = fetch.response;
         let previous_end = self.end;
@@ -233,7 +235,7 @@ impl Reading {
             self.keeping_up = KeepingUp::default();
         }
 
-        let received = self.add_batches(fetch, data, start);
+        let received = self.add_batches(fetch, data, start, fetched);
         if received.end.is_some() {
             let (_, last) = self.deliveries.get_or_insert((response.time, response.time));
             *last = response.time;
@@ -333,6 +335,7 @@ impl Reading {
         fetch: &mut FetchExchange<'_, 'p>,
         data: &PartitionData<'_, 'p>,
         from: Offset,
+        mut fetched: Option<&mut Ranges>,
     ) -> Received {
         let mut received = Received::default();
         for batch in data.row.batches() {
@@ -346,13 +349,14 @@ impl Reading {
             if is_aborted {
                 self.aborted.insert(offsets);
             } else if count > 0 && batch.records > 0 && end > from {
-                let repeated = self.records.insert(offsets);
+                let repeated = self.records.insert(offsets.clone());
+                let known = fetched.as_mut().map_or(repeated, |fetched| fetched.insert(offsets));
                 received.end = Some(end);
                 received.repeated += repeated;
-                if repeated == 0 {
+                if known < count.into() {
                     let age = fetch.ages.add(fetch.response, data.row, batch);
                     if let Some(age) = age {
-                        fetch.ages.fetched.add(batch, age, count.into());
+                        fetch.ages.fetched.add(batch, age, u64::from(count) - known);
                     }
                     received.age = received.age.or(age);
                 }
@@ -386,7 +390,7 @@ impl FetchExchange<'_, '_> {
     /// the previous response, which didn't have them, and if the fetch hardly waited for them.
     fn plausible_arrival(&self, request: &Observation<'_>, age: Duration) -> Option<Time> {
         let created = self.response.time - age;
-        let waited = Duration::from_nanoseconds(self.response.answers.map_or(0, |answered| answered.timing.waited));
+        let waited = Duration::from_nanoseconds(self.response.answers.map_or(0, |answered| answered.timing.polled()));
         let is_plausible = created >= self.previous_response? && waited <= (request.time - created) / MIN_AGE_PER_WAIT;
         is_plausible.then_some(created)
     }

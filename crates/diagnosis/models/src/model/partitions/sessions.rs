@@ -42,6 +42,7 @@ struct Session {
     /// The sum of their `PartitionMaxBytes`.
     capacity: i64,
     last_response: Time,
+    last_cut_off: Option<Time>,
     /// The total of the long pauses between its fetches.
     paused: Duration,
     starved: Option<Box<Starved>>,
@@ -92,6 +93,8 @@ pub struct SessionReading<'m> {
     pub has_gap: bool,
     /// The last response to a fetch that included the partition, even if neither of them named it.
     pub polled: Time,
+    /// The last response whose end never came. It may have had records of any partition.
+    pub last_cut_off: Option<Time>,
 }
 
 /// A partition together with its session.
@@ -124,7 +127,16 @@ impl Sessions {
             }
             let is_watched = coverage.since(session.first_message, connections, Aspect::Contents).is_some();
             let polled = partition.left.unwrap_or(session.last_response);
-            Some(SessionReading { peers, connection, place, reading, has_gap: reading.has_gap || !is_watched, polled })
+            let has_gap = reading.has_gap || !is_watched;
+            Some(SessionReading {
+                peers,
+                connection,
+                place,
+                reading,
+                has_gap,
+                polled,
+                last_cut_off: session.last_cut_off,
+            })
         })
     }
 
@@ -208,7 +220,7 @@ impl Sessions {
                 return Served::default();
             }
             self.begin_with(response);
-            if !response.has_records() {
+            if !response.has_records() && !response.is_unfinished {
                 self.note_empty(response);
                 return Served::default();
             }
@@ -247,10 +259,11 @@ impl Sessions {
                 partition.reading.has_gap = true;
                 fetch_offset = asked.max(row.batches().first().map(|batch| Offset::new(batch.offset)));
             }
-            let position = positions.all.find(&(response.instance(), place));
+            let mut position = positions.all.find(&(response.instance(), place));
             let last_lookup = position.as_ref().and_then(|position| position.last_lookup);
             let data = PartitionData { row, place, fetch_offset, max_bytes: partition.max_bytes, last_lookup };
-            let delivered_end = partition.reading.add(&mut fetch, &data);
+            let fetched = position.as_mut().map(|position| &mut position.fetched);
+            let delivered_end = partition.reading.add(&mut fetch, &data, fetched);
             if let Some(position) = position {
                 position.deliver(response, row, fetch_offset, delivered_end);
             }
@@ -313,6 +326,9 @@ impl Session {
             }
         }
         self.last_response = response.time;
+        if response.is_unfinished {
+            self.last_cut_off = Some(response.time);
+        }
         Polling { asked_until, paused: self.paused }
     }
 
@@ -328,9 +344,8 @@ impl Session {
         if self.capacity == 0 || self.capacity >= wanted {
             return;
         }
-        let Some(latency) = response.answers.map(|answered| Duration::from_nanoseconds(answered.latency)) else {
-            return;
-        };
+        let Some(answered) = response.answers else { return };
+        let latency = Duration::from_nanoseconds(answered.latency - answered.timing.throttled);
         let max_wait = Duration::from_nanoseconds(top.get(Field::MaxWait).map_or(0, Fact::nanoseconds));
         if max_wait.is_positive() && latency >= max_wait - TIMER_TOLERANCE && response.has_records() {
             let starved = self.starved.get_or_insert_default();

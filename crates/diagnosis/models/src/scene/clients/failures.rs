@@ -10,7 +10,9 @@ use kafkascope_query::codes::{
     UNKNOWN_TOPIC_OR_PARTITION,
 };
 
-use crate::model::{Connection, ErrorCount, EventKind, Models, Progress, REBALANCE_ERRORS, Subject, carries_records};
+use crate::model::{
+    Connection, ErrorBurst, ErrorCount, EventKind, Models, Progress, REBALANCE_ERRORS, Subject, carries_records,
+};
 use crate::observation::{EventType, Instance, Reference, Symbol, Symbols};
 use crate::scene::replicated;
 
@@ -39,9 +41,8 @@ pub struct Failure<'m> {
 pub fn failures<'m>(models: &'m Models, catalog: &Catalog) -> Vec<Failure<'m>> {
     let sightings = Sightings::new(models);
     let logins = completed_logins(models);
-    let counts = models.clients.errors.counts.rows();
-    let mut failures = Vec::with_capacity(counts.len());
-    for (&(subject, code), errors) in counts {
+    let mut failures = Vec::new();
+    for (&(subject, code), errors) in models.clients.errors.counts() {
         let is_retried =
             codes::is_retriable(catalog, code) || REBALANCE_ERRORS.contains(&code) || SEQUENCE_ERRORS.contains(&code);
         let mut failure = Failure { subject, code, errors, resolution: None, is_retried, is_of_startup: false };
@@ -75,9 +76,6 @@ fn completed_logins(models: &Models) -> HashMap<Subject, Vec<Reference>> {
 }
 
 impl Failure<'_> {
-    /// A margin for a planned move of a leader or coordinator. A crash can hold clients up for longer.
-    pub const NOTABLE: Duration = Duration::from_seconds(5);
-
     /// Whether the client's library gives up at this error, and nothing shows that it has succeeded since.
     pub fn is_final(&self) -> bool {
         !self.is_retried && self.resolution.is_none() && !HARMLESS_ERRORS.contains(&self.code)
@@ -86,7 +84,7 @@ impl Failure<'_> {
     /// Whether it held the client up for long, or was final.
     pub fn stands_out(&self) -> bool {
         let burst = self.errors.bursts.longest();
-        self.is_final() || (!self.is_of_startup && burst.longest >= Self::NOTABLE)
+        self.is_final() || (!self.is_of_startup && burst.longest >= ErrorBurst::NOTABLE)
     }
 
     /// Whether a login has failed. A later `SaslAuthenticate` response without an error may only be the next challenge.

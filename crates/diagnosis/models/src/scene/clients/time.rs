@@ -66,7 +66,7 @@ impl Distances {
 pub(crate) fn moved_clients(connectivity: &Connectivity<'_>) -> HashSet<Instance> {
     let models = connectivity.models;
     let mut clients: HashSet<Instance> = HashSet::default();
-    for ((_, code), errors) in models.clients.errors.counts.rows() {
+    for ((_, code), errors) in models.clients.errors.counts() {
         if REDIRECTIONS.contains(code) {
             clients.extend(errors.responses.peers.iter().map(|(peers, _)| peers.instance));
         }

@@ -8,7 +8,7 @@ use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::codes;
 
 use super::draft::Draft;
-use crate::model::Subject;
+use crate::model::{ErrorBurst, Subject};
 use crate::observation::{EventType, Reference, Symbols};
 use crate::scene::{Failure, failures};
 
@@ -64,5 +64,5 @@ fn prompt_success(failure: &Failure<'_>) -> Option<Reference> {
     // A topic that was created since ends an error too, but that is no success of this client.
     let success = if failure.is_of_login() { resolution } else { failure.errors.resolution()? };
     // A much later success may be of another process, or follow a time in which the client had no need to ask.
-    (success.time - failure.errors.last.time <= Failure::NOTABLE).then_some(success)
+    (success.time - failure.errors.last.time <= ErrorBurst::NOTABLE).then_some(success)
 }

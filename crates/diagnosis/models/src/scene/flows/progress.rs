@@ -277,7 +277,11 @@ impl<'a> Progress<'a> {
         if *has_gap || reading.lacks_records {
             return None;
         }
-        let has_records = reading.last_response.is_some_and(|response| response.time > since);
+        let fetches = &self.reader.fetches;
+        if fetches.sessions.iter().any(|session| session.last_cut_off > Some(since)) {
+            return None;
+        }
+        let has_records = fetches.last_records() > Some(since);
         Some(*polled >= since + duration / 2 && !has_records && !reading.is_blocked && !reading.was_sent_away)
     }
 

@@ -61,6 +61,9 @@ pub(super) struct Tally {
     latencies: Spread,
     /// The parts of those latencies.
     waited: Spread,
+    /// The longest wait for records or the group, and for a quota.
+    longest_poll: i64,
+    longest_throttle: i64,
     queued: Spread,
     transfers: Spread,
     pub(super) longest_delay: i64,
@@ -184,6 +187,8 @@ impl Tally {
         let Some(latency) = answered.latency().filter(|latency| *latency >= 0) else { return };
         add_time(&mut self.latencies, latency, room);
         self.longest_delay = self.longest_delay.max(answered.delay().unwrap_or(0));
+        self.longest_poll = self.longest_poll.max(answered.timing.polled());
+        self.longest_throttle = self.longest_throttle.max(answered.timing.throttled);
         let parts = [
             (&mut self.waited, answered.waited()),
             (&mut self.queued, answered.queued()),
@@ -214,6 +219,8 @@ impl Tally {
         self.longest_pause = self.longest_pause.max(other.longest_pause);
         self.latencies.absorb(&other.latencies);
         self.waited.absorb(&other.waited);
+        self.longest_poll = self.longest_poll.max(other.longest_poll);
+        self.longest_throttle = self.longest_throttle.max(other.longest_throttle);
         self.queued.absorb(&other.queued);
         self.transfers.absorb(&other.transfers);
         self.longest_delay = self.longest_delay.max(other.longest_delay);
@@ -342,9 +349,15 @@ impl Tally {
         };
         // If records ended a wait, nothing shows when they came. Those of a malformed response aren't counted.
         let may_have_records = key.outcome.has_records || key.action.is_fetch() && key.outcome.is_malformed;
-        if !may_have_records && let Some(time) = dominant(&self.waited) {
+        let has_polled = self.longest_poll >= NOTICEABLE;
+        let is_wait_unknown = may_have_records && has_polled;
+        if !is_wait_unknown && let Some(time) = dominant(&self.waited) {
             let awaited = if key.action.is_fetch() { "records" } else { "the group" };
-            remarks.push(format!("the broker waited {time} for {awaited}"));
+            remarks.push(match (has_polled, self.longest_throttle >= NOTICEABLE) {
+                (_, false) => format!("the broker waited {time} for {awaited}"),
+                (false, true) => format!("the broker waited {time} for the quota"),
+                (true, true) => format!("the broker waited {time} for {awaited} or the quota"),
+            });
         }
         remarks.extend(dominant(&self.queued).map(|time| format!("queued {time} behind earlier requests")));
         remarks.extend(dominant(&self.transfers).map(|time| format!("transfer took {time}")));

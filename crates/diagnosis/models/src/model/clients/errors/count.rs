@@ -95,6 +95,9 @@ pub struct ErrorBurst {
 }
 
 impl ErrorBurst {
+    /// A margin for a planned move of a leader or coordinator. A crash can hold clients up for longer.
+    pub const NOTABLE: Duration = Duration::from_seconds(5);
+
     /// Adds a period in which attempts failed. Partitions fail side by side, so time that overlaps counts once.
     pub(super) fn add_failing_period(&mut self, mut start: Time, end: Time) {
         match self.failing_until {

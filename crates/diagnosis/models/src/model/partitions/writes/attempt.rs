@@ -120,7 +120,7 @@ impl BatchOutcome {
             Fate::Acknowledged
         } else if !request.expects_response() {
             Fate::Unrequested
-        } else if exchange.outcome.is_lost() || is_overdue(exchange.outcome, request) {
+        } else if exchange.is_unanswered() || is_overdue(exchange.outcome, request) {
             Fate::Unanswered
         } else {
             Fate::Unknown

@@ -32,7 +32,8 @@ pub(super) fn motion(client: &Profile<'_>, models: &Models, end: Time) -> Motion
         return Motion::Failing;
     }
     if !has_progress(client) && client.sent.total() == 0 {
-        let is_certain = models.coverage.has_contents(client.instance) && client.roles().next().is_some();
+        let is_certain =
+            models.coverage.has_contents(client.instance) && work.cut_off == 0 && client.roles().next().is_some();
         return if is_certain { Motion::Empty } else { Motion::Other };
     }
     let has_closed_early = ending.closed.is_some_and(|(time, _)| end - time >= LAST_MOMENTS);
