@@ -143,6 +143,7 @@ mod vectors;
 mod verdicts;
 #[cfg(unix)]
 mod viewers;
+mod waits;
 mod who;
 #[cfg(windows)]
 mod windows;

@@ -9,13 +9,13 @@ use tempfile::TempDir;
 
 use crate::{frame, json_lines, kafkascope, stdout};
 
-const FIN: u8 = 0x01;
+pub(crate) const FIN: u8 = 0x01;
 const SYN: u8 = 0x02;
 const RST: u8 = 0x04;
-const ACK: u8 = 0x10;
+pub(crate) const ACK: u8 = 0x10;
 
-const CLIENT: Side = Side::Request;
-const BROKER: Side = Side::Response;
+pub(crate) const CLIENT: Side = Side::Request;
+pub(crate) const BROKER: Side = Side::Response;
 const CLIENT_START: u32 = 300_000_000;
 const BROKER_START: u32 = 4_000_000_000;
 
@@ -37,7 +37,7 @@ fn ipv4([source, destination]: [[u8; 4]; 2], protocol: u8, payload: &[u8]) -> Ve
 }
 
 /// IP packets between a client and a broker.
-struct Wire {
+pub(crate) struct Wire {
     folder: TempDir,
     records: Vec<u8>,
     microseconds: u32,
@@ -47,7 +47,7 @@ struct Wire {
 }
 
 impl Wire {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             folder: TempDir::new().unwrap(),
             records: Vec::new(),
@@ -57,7 +57,7 @@ impl Wire {
         }
     }
 
-    fn wait(&mut self, milliseconds: u32) -> &mut Self {
+    pub(crate) fn wait(&mut self, milliseconds: u32) -> &mut Self {
         self.microseconds += 1000 * milliseconds;
         self
     }
@@ -67,7 +67,7 @@ impl Wire {
         self
     }
 
-    fn add(&mut self, packet: &[u8]) -> &mut Self {
+    pub(crate) fn add(&mut self, packet: &[u8]) -> &mut Self {
         self.microseconds += 200;
         let length = packet.len() as u32;
         let header = [1_790_000_000 + self.microseconds / 1_000_000, self.microseconds % 1_000_000, length, length];
@@ -77,7 +77,7 @@ impl Wire {
     }
 
     /// `numbers` are the sequence number and the acknowledgment.
-    fn packet(&self, side: Side, flags: u8, numbers: [u32; 2], data: &[u8]) -> Vec<u8> {
+    pub(crate) fn packet(&self, side: Side, flags: u8, numbers: [u32; 2], data: &[u8]) -> Vec<u8> {
         let mut hosts = [[10, 0, 0, 9], [10, 0, 0, 1]];
         let mut ports = [self.port, 9092].map(u16::to_be_bytes);
         if side == BROKER {
@@ -133,7 +133,7 @@ impl Wire {
         path.display().to_string()
     }
 
-    fn save(&self) -> String {
+    pub(crate) fn save(&self) -> String {
         self.save_as(RAW_IP)
     }
 }

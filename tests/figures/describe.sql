@@ -204,10 +204,10 @@ SELECT percentile(age, 0.5) AS median, max(age) AS most FROM ages WHERE age < 7 
 
 -- name: age_when_fetched
 -- "age of records when first fetched: median 15 ms, at most 58 ms", "median between 10 ms and 20 ms". Records that come again
--- on the same connection don't count. If a fetch begins inside of a batch, "at most" may be the age of that batch.
+-- don't count. If a fetch begins inside of a batch, "at most" may be the age of that batch.
 WITH ages AS (
     SELECT min(answered - created) AS age, min(answered - earliest_created) AS age_of_batch
-    FROM deliveries WHERE client = $client AND is_record GROUP BY connection, topic, partition, "offset"
+    FROM deliveries WHERE client = $client AND is_record GROUP BY cluster, topic, partition, "offset"
 )
 SELECT percentile(age, 0.5) AS median, [max(age), max(age_of_batch)] AS most FROM ages;
 

@@ -169,9 +169,11 @@ SELECT message, is_request, request, response, api, connection, client, address,
     text(part, '_errorCode') AS error_name,
     coalesce(number(part, 'partitionIndex'), number(part, 'partition'), number(part, 'index')) AS partition,
     request_faults > 0 AS is_faulty,
-    -- Missing bytes cut the records of the last partition short.
+    -- Missing bytes cut the records of the last partition short, unless its batches add up to its size.
     message IN (SELECT message FROM messages WHERE gap > 0) AND place = max(place) OVER (PARTITION BY message)
-        AS is_partial
+        AND NOT coalesce(list_sum([number(batch, 'batchLength') + 12 FOR batch IN json_extract(part, '$.records[*]')
+            IF json_array_length(batch, 'records') = number(batch, 'recordsCount')])
+            = number(part, '_recordsSizeInBytes'), false) AS is_partial
 FROM (SELECT *, row_number() OVER () AS place FROM partitions);
 
 -- What follows a fault in a request may be misread. A partition only counts once, and a write only if the response has
@@ -258,18 +260,16 @@ FROM numbered
 QUALIFY bytes <> first(bytes) OVER (
     PARTITION BY cluster, topic, partition, "offset", producer_id, producer_epoch, base_sequence ORDER BY message);
 
--- Each partition of a Fetch response. In a fetch session, the fetch offset is the last one that was named. A response
--- that never ended shows where the logs end, but hasn't delivered its batches.
+-- Each partition of a Fetch response. In a fetch session, the fetch offset is the last one that was named. In a response
+-- that never ended, the partitions before the cut count.
 CREATE TABLE fetches AS
 WITH asked AS (
     SELECT connection, topic, partition, request, number(part, 'fetchOffset') AS fetch_offset
     FROM parts WHERE api = 'Fetch' AND is_request
 ), answers AS (
-    SELECT * REPLACE (coalesce(request, 0) AS request, is_cut IS NOT NULL OR is_partial AS is_cut),
-        if(is_cut OR is_partial, [], json_extract(part, '$.records[*]')) AS batches
-    FROM parts LEFT JOIN (
-        SELECT message, true AS is_cut FROM messages WHERE gap > 0 AND latency_ms IS NULL AND request IS NOT NULL
-    ) USING (message)
+    SELECT * REPLACE (coalesce(request, 0) AS request),
+        if(is_partial, [], json_extract(part, '$.records[*]')) AS batches
+    FROM parts
     WHERE api IN ('Fetch', 'ShareFetch') AND NOT is_request
 )
 SELECT answers.* EXCLUDE (part, batches), is_follower, reads_committed, fetch_offset,
@@ -292,7 +292,7 @@ SELECT fetches.message, fetches.connection, client, cluster, fetches.topic, fetc
     NOT is_marker AND NOT is_dropped AS is_record
 FROM records JOIN fetches
     ON (records.message, records.topic, records.partition) = (fetches.message, topic_or_id, fetches.partition)
-WHERE NOT is_follower AND NOT is_cut AND (api = 'Fetch'
+WHERE NOT is_follower AND NOT is_partial AND (api = 'Fetch'
     OR len([span FOR span IN acquired IF "offset" BETWEEN number(span, 'firstOffset')
         AND number(span, 'lastOffset')]) > 0)
 QUALIFY "offset" >= coalesce(fetch_offset, 0);

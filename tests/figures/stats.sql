@@ -41,7 +41,7 @@ SELECT count(*) FILTER (is_request) AS requests, count(*) FILTER (NOT is_request
 FROM traffic WHERE has_client AND client_id IS NOT DISTINCT FROM $name;
 
 -- name: stats_apis
--- The same for an API; "Delay p50", "Max latency", "Total waits for data or members: JoinGroup 6 s"
+-- The same for an API; "Delay p50", "Max latency", "Total waits for data, members or quotas: JoinGroup 6 s"
 WITH own AS (
     SELECT *, if(delay_ms >= 0, delay_ms / 1000, NULL) AS delay, if(latency_ms >= 0, latency_ms / 1000, NULL) AS latency
     FROM traffic WHERE api = $name
@@ -56,7 +56,7 @@ FROM own;
 
 -- name: stats_topics
 -- "Records in", "Records out": each time they are sent. A share consumer only gets those that it has acquired.
--- Partitions that missing bytes have cut short don't count, and the last one before such bytes may be among them.
+-- Partitions that missing bytes have cut short don't count.
 -- "Bytes in", "Bytes out", "Replicated"; "Mean batch": of the complete batches in format 2, without markers.
 WITH own AS (
     SELECT message, topic_or_id, partition, parts.api, part, is_partial, coalesce(client_id, '') AS client_id,
