@@ -37,6 +37,7 @@ mod texts;
 mod timing;
 mod transactions;
 mod violations;
+mod waits;
 mod window;
 
 pub(crate) use self::members::*;
