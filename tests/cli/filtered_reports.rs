@@ -96,11 +96,7 @@ fn check_table(table: &str, case: (&str, &str, &str), selection: &Selection) -> 
                 assert_eq!(*value, json!(has_whole_clients.then_some("ok")), "{case:?}");
                 continue;
             }
-            if key == "unfiltered"
-                || key.ends_with("_bound")
-                || naming.contains(&key)
-                || is_of_selected_readers(table, key)
-            {
+            if key == "unfiltered" || naming.contains(&key) || is_of_selected_readers(table, key) {
                 continue;
             }
             let expected = if marked.contains(&key) {

@@ -441,19 +441,14 @@ SELECT max("offset") AS committed FROM group_offsets
 WHERE (group_id, topic, partition) = ($group, $topic, $partition) AND matches(cluster, $cluster);
 
 -- name: group
--- "generation 5, 0 rebalances": a rebalance ends when a JoinGroup response names a leader, or a heartbeat a new epoch
+-- "generation 5, 2 rebalances captured"
 WITH accepted AS (
-    SELECT api, text(answer, 'leader') = text(answer, 'memberId')
-            AND text(answer, 'skipAssignment') IS DISTINCT FROM 'true' AS is_leader,
-        number(answer, 'memberEpoch') > number(question, 'memberEpoch') AS is_new_epoch,
-        coalesce(number(answer, 'generationId'), number(answer, 'memberEpoch'), number(question, 'generationId'),
-            number(question, 'generationIdOrMemberEpoch')) AS generation
+    SELECT coalesce(number(answer, 'generationId'), number(answer, 'memberEpoch'), number(question, 'generationId'),
+        number(question, 'generationIdOrMemberEpoch')) AS generation
     FROM group_calls WHERE group_id = $group AND response IS NOT NULL AND error IS NULL
 )
-SELECT max(generation) AS generation,
-    greatest(count(*) FILTER (is_leader), count(DISTINCT generation) FILTER (api = 'JoinGroup' OR is_new_epoch))
-        AS rebalances
-FROM accepted;
+SELECT (SELECT max(generation) FROM accepted) AS generation, [count(*) FILTER (NOT may_be_older), count(*)] AS rebalances
+FROM rebalances WHERE group_id = $group;
 
 -- name: member
 -- "members notifier-a at 10.86.0.102", "member of group ...", "refused notifier-b at 10.86.0.104": whether the
@@ -580,11 +575,6 @@ WITH written AS (
 SELECT count(*) AS records, min(reused) AS "offset"
 FROM written WHERE reused <= "offset" AND partition = coalesce($partition, partition)
     AND message < coalesce($message, 1e18);
-
--- name: rebalance
--- "generation 1, member joined, took 220 ms (#250)"
-SELECT took FROM rebalances WHERE generation = $generation
-    AND group_id = (SELECT group_id FROM calls WHERE $message IN (request, response));
 
 -- name: deleted
 -- "the log is empty: its 30 offsets are deleted", "deleted 30 without a fetch in this capture"

@@ -514,31 +514,27 @@ CREATE TABLE named_groups AS
 SELECT cluster, group_id FROM calls WHERE group_id IS NOT NULL
 UNION SELECT cluster, unnest(text(question, '$.groups[*].groupId')) FROM calls WHERE api = 'OffsetFetch';
 
--- Each rebalance, from the first request that gets its generation to the last response with an assignment. A static
--- member that returns or is replaced gets the current generation again, which is no rebalance. A group that was created
--- again has its generations a second time, with another leader.
+-- Each generation that members got; the lab's judge has its duration and cause. A static member that returns or is
+-- replaced gets the current generation again, which is no rebalance. A group that was created again has its generations
+-- a second time, with another leader. The first generation in the capture may be older than the join that got it.
 CREATE TABLE rebalances AS
 WITH accepted AS (
     SELECT *, coalesce(number(answer, 'generationId'), number(answer, 'memberEpoch'), number(question, 'generationId'))
             AS generation,
         coalesce(nullif(text(answer, 'memberId'), ''), text(question, 'memberId')) AS member,
-        text(answer, 'leader') AS leader,
-        generation = max(generation) OVER (PARTITION BY cluster, group_id ORDER BY response) AS is_latest
+        text(answer, 'leader') AS leader
     FROM group_calls WHERE response IS NOT NULL AND error IS NULL
 ), joins AS (
     FROM accepted WHERE api = 'JoinGroup' OR generation > number(question, 'memberEpoch')
     QUALIFY api <> 'JoinGroup' OR sent <= min(answered) OVER (
         PARTITION BY cluster, group_id, generation, if(text(question, 'groupInstanceId') IS NULL, leader, ''))
-), endings AS (
-    SELECT joins.response, coalesce(min(later.answered) FILTER (later.api = 'SyncGroup'),
-        max(later.answered) FILTER (text(later.answer, 'assignment') IS NOT NULL AND later.is_latest)) AS assigned
-    FROM joins JOIN accepted AS later USING (cluster, group_id, generation, member)
-    WHERE later.response > joins.response GROUP BY ALL
 )
 SELECT cluster, group_id, generation, leader, min(response) AS message,
-    max(coalesce(assigned, answered)) - min(sent) AS took,
+    message = min(message) OVER (PARTITION BY cluster, group_id)
+        AND bool_and(number(question, 'memberEpoch') IS NOT DISTINCT FROM 0 OR text(question, 'groupInstanceId') IS NOT NULL)
+        AS may_be_older,
     nullif(max(json_array_length(answer, 'members')), 0) - count(DISTINCT member) AS absent
-FROM joins LEFT JOIN endings USING (response) GROUP BY ALL;
+FROM joins GROUP BY cluster, group_id, generation, leader;
 
 -- The number of groups for which each client reads a topic.
 CREATE TABLE group_counts AS SELECT client, topic, count(DISTINCT group_id) AS groups FROM commits GROUP BY ALL;

@@ -49,7 +49,6 @@ TABLES = {
             "Member ids": "members",
             "Generations": "generations",
             "Rebalances": "rebalances",
-            "Longest rebalance": "rebalance_max_ms",
             "Lag": "lag",
             "Partitions with unknown lag": "partitions_without_lag",
         },
@@ -61,6 +60,8 @@ TABLES = {
 # Columns of names, which the text may shorten. The lengths of some of these lists are compared in JSON.
 NAMES = {"Software", "Address", "Kafka 4", "Too old", "API versions", "Codec", "Producers", "Consumers", "Protocol"}
 NAMES |= {"APIs", "Clients", "Cluster"}
+# The lab's judge compares these columns with the broker's logs.
+JUDGED = {"Longest rebalance"}
 LISTS = ("addresses", "versions", "producers", "consumers", "apis", "clients")
 FIRST_HEADING = re.compile(rf"(?P<title>{'|'.join(TABLES)})(?: \(\d+ of (?P<total>[\d,]+)\))?  ")
 
@@ -101,7 +102,7 @@ def row_lines(table: str, columns: dict[str, str], texts: dict[str, str], row: J
     subject: Subject = {"name": name, "group": name, "cluster": cluster_of(row)}
     query = "stats_encrypted" if table.startswith("encrypted") else f"stats_{table}"
     for title, text in texts.items():
-        line = Line("" if title in NAMES else text, f"stats, {name}, {title}")
+        line = Line("" if title in NAMES | JUDGED else text, f"stats, {name}, {title}")
         if title in columns:
             line.claim(query, subject, f"^<{columns[title]}>$")
             line.claims.extend(keys(row, {columns[title]: f"{query}.{columns[title]}"}, subject, table))

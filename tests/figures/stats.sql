@@ -88,7 +88,7 @@ SELECT (SELECT coalesce(sum(records), 0) FROM data WHERE way = 'in') AS records_
 FROM own;
 
 -- name: stats_groups
--- "Member ids" and "Generations" in the requests of a group, "Rebalances", "Longest rebalance", "Lag": from the last
+-- "Member ids" and "Generations" in the requests of a group, "Rebalances", "Lag": from the last
 -- commit to the last known end of the log, which is unknown if it is before the commit. Whether both
 -- are too old, the broker judges.
 WITH own AS (
@@ -104,7 +104,7 @@ lags AS (
 )
 SELECT (SELECT count(DISTINCT id) FROM ids WHERE id <> '') AS members,
     (SELECT max(generation) - min(generation) + 1 FROM own) + count(*) - count(DISTINCT generation) AS generations,
-    count(*) AS rebalances, max(took) AS rebalance_max_ms,
+    [count(*) FILTER (NOT may_be_older), count(*)] AS rebalances,
     (SELECT [sum(least), sum(lag)] FROM lags) AS lag,
     (SELECT [count(*) FILTER (lag IS NULL), count(*) FILTER (lag IS DISTINCT FROM 0)] FROM lags) AS partitions_without_lag
 FROM rebalances WHERE group_id = $group AND matches(cluster, $cluster);
