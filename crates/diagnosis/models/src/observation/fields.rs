@@ -384,7 +384,7 @@ impl Needs {
             Field::Topics => self.leaders || self.groups,
             Field::AssignedTopic | Field::AssignedPartition | Field::Subscribed => self.groups,
             Field::AbortedProducer | Field::AbortedFrom => self.batches,
-            Field::AssignedTopic | Field::AssignedPartition | Field::Forgotten => self.has_owners(),
+            Field::Forgotten => self.has_owners(),
             Field::ApiKey
             | Field::MaxVersion
             | Field::AddedPartition
