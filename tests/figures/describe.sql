@@ -185,7 +185,8 @@ WITH transfers AS (
 ), metadata AS (SELECT max(size) AS size FROM topic_sizes WHERE topic = $topic)
 SELECT [(SELECT coalesce(nullif(count(DISTINCT partition), 0), (SELECT count(*) FROM own)) FROM transfers),
     (SELECT count(*) FROM own)] AS partitions, metadata.size IS NOT NULL AS size_is_exact,
-    coalesce(metadata.size, (SELECT max(partition) + 1 FROM parts WHERE topic = $topic)) AS size
+    coalesce(metadata.size, (SELECT max(partition) + 1 FROM (
+        SELECT topic, partition FROM parts UNION ALL SELECT topic, partition FROM read_partitions) WHERE topic = $topic)) AS size
 FROM metadata;
 
 -- name: produce_latency

@@ -188,7 +188,13 @@ class Half:
             # Version 0 of ListOffsets has arrays of offsets, which are listed like texts.
             if self.line.api == "ListOffsets" and not rows:
                 continue
-            for match in self.take(rf"{words}(?P<offsets>{OFFSETS})\b(?!(?:, \d+)? or )"):
+            matches = list(self.take(rf"{words}(?P<offsets>{OFFSETS})\b(?!(?:, \d+)? or )"))
+            # Partitions with different kinds of values are listed apart.
+            numbers = sorted(int(number) for match in matches for number in re.findall(r"\d+", match["offsets"]))
+            if len(matches) > 1 and len(rows) == 1 and numbers:
+                self.note(query, (numbers[0], numbers[-1]) == rows[0][:2], numbers, rows)
+                continue
+            for match in matches:
                 self.note(query, len(rows) == 1 and offsets_agree(match["offsets"], *rows[0]), match[0], rows)
 
     def check_places(self) -> None:
@@ -290,6 +296,7 @@ class Half:
             is_part = 0 < int(match[1].replace(",", "")) < int(self.line.count.rstrip("×").replace(",", ""))
             self.note("in N messages (only its bounds)", is_part, match[0], self.line.count)
         fields = self.fields()
+        self.take(r"assigned \S+\[[^\]]* other values\]")
         for match in self.take(r"([^ ,]+), ([^ ,]+) or (\d+) other values"):
             counts = [len(values) for values in fields.values() if has_all(values, match[1], match[2])]
             if self.line.api == "DNS":

@@ -307,7 +307,7 @@ WITH steps AS (
     SELECT *, "offset" - lag("offset") OVER (PARTITION BY line, type, client, topic, partition ORDER BY exchange)
         AS step
     FROM (
-        SELECT line, type, exchange, client, topic, partition, "offset" FROM places
+        SELECT line, type, exchange, client, named_at(topic, exchange) AS topic, partition, "offset" FROM places
         UNION ALL
         SELECT line, type, exchange, client, NULL, NULL, (body->>'currentMetadataOffset')::BIGINT FROM halves
     ) WHERE "offset" >= 0
