@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use kafkascope_testing::{capture_path, read, report};
+use kafkascope_testing::{project_path, read, report};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -23,8 +23,8 @@ struct Recording {
 
 impl Recording {
     fn read(name: &str) -> Self {
-        let truth = serde_json::from_slice(&read(&capture_path(&format!("{name}.truth.json")))).unwrap();
-        Self { capture: read(&capture_path(name)), truth }
+        let truth = serde_json::from_slice(&read(&path_of(name, "truth.json"))).unwrap();
+        Self { capture: read(&path_of(name, "pcap.gz")), truth }
     }
 
     fn true_rebalances(&self) -> impl Iterator<Item = &Value> {
@@ -59,6 +59,10 @@ impl Recording {
         }
         wrong.iter().map(|key| format!("{key} of {row} contradicts {truth}")).collect()
     }
+}
+
+fn path_of(recording: &str, extension: &str) -> PathBuf {
+    project_path("tests/data/generations").join(format!("{recording}.{extension}"))
 }
 
 fn key(rebalance: &Value) -> (&str, i64) {
@@ -113,7 +117,7 @@ fn no_host_contradicts_the_coordinator() {
 
 #[test]
 fn each_format_marks_a_bound() {
-    let path = capture_path("lab-classic");
+    let path = path_of("lab-classic", "pcap.gz");
     let print = |format| stdout(&["stats", "-q", "--by", "rebalance", "--format", format, path.to_str().unwrap()]);
     for (format, mark) in [("text", "≤ "), ("markdown", "| ≤ "), ("csv", ",at most"), ("json", r#"_bound":"at most""#)]
     {

@@ -1,5 +1,6 @@
 //! Rebalances that the lab doesn't make: each scenario follows a branch of Kafka's `GroupMetadataManager`.
 
+use kafkascope_base::duration::Duration;
 use kafkascope_base::measured::Measured;
 use kafkascope_protocol::encode::Datum;
 use kafkascope_protocol::protocol::ApiKey;
@@ -112,7 +113,7 @@ fn last(it: &Scenario) -> String {
     it.analyze(|analysis| {
         let models = analysis.models();
         let rebalance = models.groups.rebalances().last().unwrap();
-        let duration = rebalance.duration().map(|duration| duration.map(|it| it.milliseconds()).to_string());
+        let duration = rebalance.duration().map(|duration| duration.map(Duration::milliseconds).to_string());
         let cause = rebalance.cause().map(|cause| cause.name().to_owned());
         let client = rebalance.client().map(|client| models.names.client(client));
         [duration, cause, client].map(|part| part.unwrap_or("-".to_owned())).join(", ")

@@ -196,10 +196,10 @@ impl Partitions {
             }
             (Some(ApiKey::OFFSET_FETCH), _) => self.offset_fetch_response(request, response, names),
             (Some(DELETE_GROUPS), Some(request)) if response.is_decoded => {
-                self.commits.delete_groups(request, response)
+                self.commits.delete_groups(request, response);
             }
             (Some(OFFSET_DELETE), Some(request)) if response.is_decoded => {
-                self.commits.delete_offsets(request, response)
+                self.commits.delete_offsets(request, response);
             }
             _ => {}
         }

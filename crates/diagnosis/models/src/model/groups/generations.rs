@@ -129,8 +129,7 @@ impl Generations {
     /// The number of rebalances until a time. It is a lower bound unless the capture would have shown each one.
     pub(super) fn rebalances(&self, end: Time) -> Option<Measured<u64>> {
         let state = &self.state;
-        let is_under_way = !state.triggers.is_empty() && !state.roster.is_empty();
-        let may_have_more = state.may_have_missed || state.is_in_doubt || state.is_redirected || is_under_way;
+        let may_have_more = state.may_have_missed || state.is_in_doubt || state.is_redirected;
         let is_exact = !may_have_more && state.with_all_members == state.count;
         if self.captured() > 0 {
             return Some(if is_exact { Measured::exact(state.count) } else { Measured::at_least(self.captured()) });

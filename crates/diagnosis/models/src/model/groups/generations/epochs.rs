@@ -38,24 +38,30 @@ pub(super) struct Epochs {
     /// The rebalances that aren't complete, and the last one.
     rounds: Vec<Round>,
     holdings: Holdings,
-    /// The number of partitions that the members held when the current epoch was complete.
-    settled_partitions: Option<usize>,
-    /// Epochs that no captured member can get, because the last one has gone.
-    empty_epochs: usize,
-    /// The first heartbeat since the current epoch that took partitions from a member.
-    first_revocation: Option<Heartbeat>,
-    /// A heartbeat has shown that no assignment was put off after that of the current epoch.
-    has_nothing_deferred: bool,
-    /// Since the current epoch, a member from before the capture has sent its subscription, which may be a new one.
-    may_have_resubscribed: bool,
-    /// When the last member got the current epoch.
-    all_moved: Option<Time>,
+    current: CurrentEpoch,
+    /// Triggers whose epochs no captured member can get, because the last one has gone.
+    spent_triggers: usize,
     heartbeat_interval: Duration,
     /// The partitions of each member were known after the last response.
     knew_all_partitions: bool,
     /// A member has had partitions.
     had_partitions: bool,
     reach: Reach,
+}
+
+/// What was captured since the first response with the current epoch.
+#[derive(Debug, Default)]
+struct CurrentEpoch {
+    /// When the last member got it, or partitions in it.
+    all_moved: Option<Time>,
+    /// The number of partitions that the members held when it was complete.
+    settled_partitions: Option<usize>,
+    /// The first heartbeat that took partitions from a member, for the next epoch.
+    first_revocation: Option<Heartbeat>,
+    /// A heartbeat has shown that no further assignment was put off.
+    has_nothing_deferred: bool,
+    /// A member from before the capture has sent its subscription, which may be a new one.
+    may_have_resubscribed: bool,
 }
 
 /// What suggests that the capture has all members, where their partitions don't prove it.
@@ -124,7 +130,7 @@ impl Epochs {
         }
         if state.roster.is_empty() && !state.triggers.has_joins() {
             // An empty group doesn't rebalance until somebody joins.
-            self.empty_epochs += state.triggers.take(usize::MAX).len();
+            self.spent_triggers += state.triggers.take(usize::MAX).len();
             self.rounds.clear();
         }
     }
@@ -145,9 +151,8 @@ impl Epochs {
     /// Notes that the capture lacks a rebalance.
     pub(super) fn lose_track(&mut self) {
         self.rounds.clear();
-        self.settled_partitions = None;
-        self.empty_epochs = 0;
-        self.first_revocation = None;
+        self.current = CurrentEpoch::default();
+        self.spent_triggers = 0;
         self.reach.has_all_triggers = false;
     }
 
@@ -242,7 +247,7 @@ impl Epochs {
         member.renew_session(answer);
         if let Some(hash) = subscription(answer.request) {
             let is_first_seen = member.subscription.replace(hash).is_none();
-            self.may_have_resubscribed |= is_first_seen && answer.requested() != JOIN_EPOCH;
+            self.current.may_have_resubscribed |= is_first_seen && answer.requested() != JOIN_EPOCH;
             self.holdings.subscribed = subscribed_topics(answer.request).collect();
         }
         member
@@ -252,7 +257,6 @@ impl Epochs {
     fn begin(&mut self, state: &mut State, answer: &mut Answer<'_, '_>, has_partitions: bool) {
         let (previous, epoch) = (state.current, answer.granted());
         state.enter(epoch, answer.response.time);
-        self.all_moved = None;
         if previous > 0 {
             return self.follow(state, answer, usize::try_from(epoch - previous).unwrap_or(usize::MAX));
         }
@@ -282,33 +286,31 @@ impl Epochs {
             state.triggers.drop_answered();
             self.rounds.clear();
         }
-        let empty_epochs = std::mem::take(&mut self.empty_epochs);
-        let expected = steps.saturating_sub(empty_epochs).max(1);
+        let spent_triggers = std::mem::take(&mut self.spent_triggers);
+        let expected = steps.saturating_sub(spent_triggers).max(1);
         let triggers = state.triggers.take(expected);
         let unexplained = expected - triggers.len();
         let silent = self.expire(state, unexplained, answer.response.time);
         let replaces_silent = silent.is_some() && state.roster.is_empty() && answer.requested() == JOIN_EPOCH;
         // If the group has members outside the capture, its rebalance may have begun with an earlier trigger.
-        let seemed_empty = replaces_silent || (empty_epochs > 0 && unexplained == 0);
+        let seemed_empty = replaces_silent || (spent_triggers > 0 && unexplained == 0);
 
-        let revocation = self.first_revocation.take();
+        let before = std::mem::take(&mut self.current);
         // With several steps, the revocation may have been for an epoch in between.
-        let first_sign = match revocation {
+        let first_sign = match before.first_revocation {
             Some(revocation) if steps == 1 => revocation,
             _ => Heartbeat::of(answer),
         };
         // The coordinator notices a change of topics when it handles the next heartbeat of any member.
-        let start =
-            if std::mem::take(&mut self.has_nothing_deferred) { Start::At(first_sign.request) } else { Start::Unknown };
+        let start = if before.has_nothing_deferred { Start::At(first_sign.request) } else { Start::Unknown };
         let awaited_from = self.partitions_before_share_state(answer);
-        let settled_partitions = self.settled_partitions.take().or(awaited_from);
-        let may_have_resubscribed = std::mem::take(&mut self.may_have_resubscribed);
+        let settled_partitions = before.settled_partitions.or(awaited_from);
         let first_join = triggers.iter().find(|trigger| trigger.cause() == Some(Cause::Joined));
 
         let guess = match (triggers.first(), silent, settled_partitions) {
             (Some(_), _, _) if seemed_empty => Guess::FirstJoin(first_join.copied()),
             (None, Some(silent), _) => Guess::Timeout(silent),
-            (None, None, Some(partitions)) if !may_have_resubscribed => Guess::TopicChange { partitions, start },
+            (None, None, Some(partitions)) if !before.may_have_resubscribed => Guess::TopicChange { partitions, start },
             _ => Guess::None,
         };
         if unexplained > 0 && silent.is_none() && awaited_from.is_none() {
@@ -401,7 +403,7 @@ impl Epochs {
             }
             Difference::Loss => {
                 member.is_revoking = true;
-                self.first_revocation.get_or_insert(Heartbeat::of(answer));
+                self.current.first_revocation.get_or_insert(Heartbeat::of(answer));
             }
             Difference::Unknown if !is_repeated => {
                 // It may end this rebalance as well as begin the next.
@@ -411,7 +413,7 @@ impl Epochs {
             Difference::None if !member.is_revoking && is_heartbeat(answer.request.key) => {
                 let acted_on = answer.request.time - MAX_DEFERRAL;
                 state.triggers.drop_requests_until(acted_on);
-                self.has_nothing_deferred |= state.since < acted_on;
+                self.current.has_nothing_deferred |= state.since < acted_on;
             }
             _ => {}
         }
@@ -423,8 +425,8 @@ impl Epochs {
         if !is_open || !state.roster.have_reached(state.current) {
             return;
         }
-        if has_changed || self.all_moved.is_none() {
-            self.all_moved = Some(answer.response.time);
+        if has_changed || self.current.all_moved.is_none() {
+            self.current.all_moved = Some(answer.response.time);
         }
         if !self.has_all_members(state, answer, has_changed) {
             return;
@@ -440,11 +442,11 @@ impl Epochs {
         if awaits_share_state || has_lost_topic {
             return;
         }
-        self.settled_partitions = self.knew_all_partitions.then_some(partitions);
+        self.current.settled_partitions = self.knew_all_partitions.then_some(partitions);
         for round in self.rounds.iter_mut().filter(|round| !round.is_complete) {
             state.with_all_members += 1;
             state.confirm(answer, round.position);
-            round.complete(answer, self.settled_partitions);
+            round.complete(answer, self.current.settled_partitions);
         }
     }
 
@@ -459,7 +461,7 @@ impl Epochs {
                     Share::Part => false,
                 };
         }
-        let Some(all_moved) = self.all_moved else { return false };
+        let Some(all_moved) = self.current.all_moved else { return false };
         let were_all_heard_after =
             |time: Time| state.roster.quietest().is_some_and(|member| member.last_contact > time);
         // A capture with the members of several hosts was made at the coordinator.

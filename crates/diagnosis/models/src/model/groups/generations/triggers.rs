@@ -76,10 +76,6 @@ impl Triggers {
         self.0.len()
     }
 
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
     pub(super) fn add(&mut self, trigger: Trigger) {
         // A client that asks another broker has got no answer from the first, which may never have seen its request.
         self.0.retain(|earlier| {
