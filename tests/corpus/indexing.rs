@@ -14,6 +14,8 @@ use kafkascope::output::ndjson::NdjsonWriter;
 use kafkascope::protocol::Catalog;
 use kafkascope::stream::KeyLog;
 use kafkascope_testing::key_log;
+use kafkascope_traffic::conversation::Chunk;
+use kafkascope_traffic::stream::TcpNumbers;
 
 /// The path of one of the project's captures.
 /// Captures as passed to a command.
@@ -78,6 +80,8 @@ impl<'p> Formatter<'p> {
         self.ndjson.message(&mut out, message);
         let mut text = String::from_utf8(out).unwrap();
         let Message { frame, packets, chunks, .. } = *message;
+        // TCP's numbers only serve to pair messages, so an index doesn't keep them.
+        let chunks: Vec<_> = chunks.iter().map(|chunk| Chunk { tcp: TcpNumbers::NONE, ..*chunk }).collect();
         let Envelope { kind, layout, assumed_version, inferred, missing, request, tls, .. } = message.envelope;
         let plans = [layout.header, layout.body].map(|plan| plan.map(|plan| (&plan.name, plan.version)));
         let layout = (layout.side, plans, layout.has_size, layout.truncated);

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from ..system import LabError
 from .logs import MILLISECOND, Batch, Logs, Range, Request
-from .rebalances import Cause, Rebalance, rebalances_of
+from .rebalances import MEMBER_ID_REQUIRED, Cause, Rebalance, rebalances_of
 
 # Only the delays of slower requests are kept, and those of throttled ones.
 SLOW_MS = 20
@@ -200,6 +200,15 @@ def first_transaction(logs: Logs, name: str, writes: list[Request]) -> Transacti
     return Transaction(name, producer, accepted.client, start, Range(decided, last), outcome, "coordinator")
 
 
+def may_wait(request: Request) -> bool:
+    """Whether the remote time of a request is a wait for records or members, and not the coordinator's own work."""
+    if request.api == "JOIN_GROUP":
+        return bool(request.response["errorCode"] != MEMBER_ID_REQUIRED)
+    if request.api == "SYNC_GROUP":
+        return not request.body["assignments"]
+    return request.api in ("FETCH", "SHARE_FETCH")
+
+
 def delays(logs: Logs) -> Iterator[Delay]:
     """Yields how long each request took without the waits that were intended."""
     # When each connection could go on after its previous response and throttle.
@@ -213,7 +222,7 @@ def delays(logs: Logs) -> Iterator[Delay]:
             work = entry["requestQueueTimeMs"] + entry["localTimeMs"]
             least = min(work, 1000 * (request.answered - max(request.sent, since.high)))
         most = 1000 * (request.answered - max(request.sent, since.low))
-        if request.api in ("FETCH", "SHARE_FETCH", "JOIN_GROUP", "SYNC_GROUP"):
+        if may_wait(request):
             most -= min(entry["remoteTimeMs"], request.body.get("maxWaitMs", math.inf))
         # A throttle begins when the response is queued, shortly before it is sent.
         throttle = entry["throttleTimeMs"]

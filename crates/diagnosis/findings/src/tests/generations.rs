@@ -197,9 +197,11 @@ fn another_subscription_raises_the_epoch_but_a_repeated_one_does_not() {
 
 #[test]
 fn a_silent_member_has_only_timed_out_if_the_others_get_its_partitions() {
-    for (partitions, expected) in [(&[0, 1, 2, 3][..], "-, member timed out, b"), (&[1], "-, -, -")] {
+    for (partitions, expected) in [(&[0, 1, 2, 3][..], "at most 1001, member timed out, b"), (&[1], "-, -, -")] {
         let mut it = started_with_epochs();
         it.wait(SESSION_TIMEOUT);
+        A.beat(&mut it, [3, 3], None, None);
+        it.wait(999);
         A.beat(&mut it, [3, 4], None, Some(partitions));
         assert_eq!(last(&it), expected);
     }

@@ -302,7 +302,7 @@ impl Round {
         let Some(rebalance) = answer.rebalance(self.position) else { return };
         rebalance.joined = self.joined;
         rebalance.size = self.change.as_ref().map(|change| change.size);
-        rebalance.is_complete = self.synced > 0 && rebalance.size == Some(self.synced + self.overtaken);
+        rebalance.is_complete = rebalance.size == Some(self.synced + self.overtaken);
         if self.follows_previous(rebalance) {
             if let Some(first) = &self.first {
                 first.add_to(rebalance);

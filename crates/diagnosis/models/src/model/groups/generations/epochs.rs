@@ -58,8 +58,8 @@ struct CurrentEpoch {
     settled_partitions: Option<usize>,
     /// The first heartbeat that took partitions from a member, for the next epoch.
     first_revocation: Option<Heartbeat>,
-    /// A heartbeat has shown that no further assignment was put off.
-    has_nothing_deferred: bool,
+    /// The last heartbeat that found no later epoch, and came too late for its assignment to be put off.
+    last_quiet: Option<Time>,
     /// A member from before the capture has sent its subscription, which may be a new one.
     may_have_resubscribed: bool,
 }
@@ -120,7 +120,7 @@ fn subscribed_topics(request: &Observation<'_>) -> impl Iterator<Item = Symbol> 
 /// Members that go.
 impl Epochs {
     pub(super) fn size(&self) -> usize {
-        self.holdings.size() + self.holdings.subscribed.len()
+        self.holdings.size()
     }
 
     /// Notes that a member is no longer in the roster, and that the last trigger says so.
@@ -128,7 +128,7 @@ impl Epochs {
         if let Some(id) = member {
             self.holdings.remove(id);
         }
-        if state.roster.is_empty() && !state.triggers.has_joins() {
+        if state.roster.is_empty() && !state.triggers.has_open_join() {
             // An empty group doesn't rebalance until somebody joins.
             self.spent_triggers += state.triggers.take(usize::MAX).len();
             self.rounds.clear();
@@ -198,6 +198,10 @@ impl Epochs {
         if granted > state.current {
             self.begin(state, answer, is_new && difference == Difference::Gain);
         }
+        let gets_no_share = is_new && answer.protocol == GroupProtocol::Share && difference == Difference::None;
+        if gets_no_share && self.holdings.has_partitions() && !state.triggers.has_join_of(id) {
+            Self::put_off(state, answer, id);
+        }
         if difference == Difference::Gain {
             self.gain(state, answer, &mut member);
         }
@@ -219,7 +223,7 @@ impl Epochs {
         state.roster.insert(member);
         self.reach.has_several_members |= state.roster.len() > 1;
         self.knew_all_partitions = self.holdings.members() == state.roster.len();
-        self.had_partitions |= self.holdings.size() > 0;
+        self.had_partitions |= self.holdings.has_partitions();
         self.complete(state, answer, granted > previous || difference != Difference::None);
     }
 
@@ -233,12 +237,16 @@ impl Epochs {
         if let Some(milliseconds) = answer.response.top().int(Field::HeartbeatInterval) {
             self.heartbeat_interval = Duration::from_milliseconds(milliseconds);
         }
+        let is_from_before = known.is_none() && answer.requested() > JOIN_EPOCH;
+        if is_from_before && std::mem::take(&mut self.reach.has_all_triggers) {
+            self.rounds.retain(|round| !matches!(round.guess, Guess::FirstJoin(_)));
+        }
         let host = answer.request.client.ip();
         self.reach.has_several_hosts |= *self.reach.first_host.get_or_insert(host) != host;
         let is_sender =
             |other: Enrolled| other.id == id || (other.static_id.is_some() && other.static_id == answer.static_id());
         for round in &mut self.rounds {
-            if matches!(round.guess, Guess::Timeout(silent) if is_sender(silent)) {
+            if matches!(round.guess, Guess::Timeout { silent, .. } if is_sender(silent)) {
                 round.guess = Guess::None;
             }
         }
@@ -302,14 +310,16 @@ impl Epochs {
             _ => Heartbeat::of(answer),
         };
         // The coordinator notices a change of topics when it handles the next heartbeat of any member.
-        let start = if before.has_nothing_deferred { Start::At(first_sign.request) } else { Start::Unknown };
+        let start = if before.last_quiet.is_some() { Start::At(first_sign.request) } else { Start::Unknown };
         let awaited_from = self.partitions_before_share_state(answer);
         let settled_partitions = before.settled_partitions.or(awaited_from);
         let first_join = triggers.iter().find(|trigger| trigger.cause() == Some(Cause::Joined));
 
         let guess = match (triggers.first(), silent, settled_partitions) {
             (Some(_), _, _) if seemed_empty => Guess::FirstJoin(first_join.copied()),
-            (None, Some(silent), _) => Guess::Timeout(silent),
+            (None, Some(silent), _) => {
+                Guess::Timeout { silent, start: before.last_quiet.map_or(Start::Unknown, Start::NotBefore) }
+            }
             (None, None, Some(partitions)) if !before.may_have_resubscribed => Guess::TopicChange { partitions, start },
             _ => Guess::None,
         };
@@ -355,6 +365,17 @@ impl Epochs {
             (None, _) if self.reach.has_all_triggers && !self.had_partitions => Some(0),
             (Some(partitions @ 1..), None) => Some(partitions),
             _ => None,
+        }
+    }
+
+    /// Takes back that a join has begun the current epoch. Each member of a share group gets partitions, so an assignment
+    /// without any for the new member was made before its request was handled.
+    fn put_off(state: &mut State, answer: &mut Answer<'_, '_>, member: Symbol) {
+        let join = Trigger::by_request(Cause::Joined, Some(answer.request.sender()), None, answer.request);
+        state.triggers.add(join);
+        state.triggers.identify(answer.request.index, member);
+        if let Some(rebalance) = answer.rebalance(state.last) {
+            rebalance.origin = None;
         }
     }
 
@@ -413,7 +434,9 @@ impl Epochs {
             Difference::None if !member.is_revoking && is_heartbeat(answer.request.key) => {
                 let acted_on = answer.request.time - MAX_DEFERRAL;
                 state.triggers.drop_requests_until(acted_on);
-                self.current.has_nothing_deferred |= state.since < acted_on;
+                if state.since < acted_on {
+                    self.current.last_quiet = Some(answer.request.time);
+                }
             }
             _ => {}
         }
@@ -452,7 +475,7 @@ impl Epochs {
 
     /// Whether the captured members are all that the group has, and get no further partitions in this epoch.
     fn has_all_members(&self, state: &State, answer: &Answer<'_, '_>, has_changed: bool) -> bool {
-        if self.knew_all_partitions && self.holdings.size() > 0 {
+        if self.knew_all_partitions && self.holdings.has_partitions() {
             // Only a change can complete the partitions, and this looks at all topics.
             return has_changed
                 && match self.holdings.share(answer.topic_sizes) {

@@ -41,6 +41,9 @@ pub(super) struct Holdings {
     by_member: HashMap<Symbol, Vec<Place>>,
     /// For each topic and partition, the number of members that hold it. Share consumers have them in common.
     holders: HashMap<Symbol, BTreeMap<i64, u32>>,
+    /// The highest partition of each topic that a member has ever held.
+    highest: HashMap<Symbol, i64>,
+    /// The sum of the partitions of all members.
     size: usize,
     /// The topics in the last subscription of any member.
     pub subscribed: Vec<Symbol>,
@@ -77,9 +80,13 @@ impl Holdings {
         self.holders.values().map(BTreeMap::len).sum()
     }
 
-    /// The sum of the partitions of all members.
+    pub(super) fn has_partitions(&self) -> bool {
+        self.size > 0
+    }
+
+    /// The number of partitions and topics that are kept.
     pub(super) fn size(&self) -> usize {
-        self.size
+        self.size + self.highest.len() + self.subscribed.len()
     }
 
     pub(super) fn share(&self, sizes: &TopicSizes) -> Share {
@@ -89,7 +96,7 @@ impl Holdings {
         }
         let mut share = Share::All;
         for (topic, partitions) in &self.holders {
-            let highest = partitions.keys().next_back().and_then(|highest| usize::try_from(*highest).ok());
+            let highest = self.highest.get(topic).and_then(|highest| usize::try_from(*highest).ok());
             if highest != partitions.len().checked_sub(1) {
                 return Share::Part;
             }
@@ -130,6 +137,8 @@ impl Holdings {
         self.remove(member);
         for (topic, partition) in &partitions {
             *self.holders.entry(*topic).or_default().entry(*partition).or_default() += 1;
+            let highest = self.highest.entry(*topic).or_insert(*partition);
+            *highest = (*partition).max(*highest);
         }
         self.size += partitions.len();
         self.by_member.insert(member, partitions);

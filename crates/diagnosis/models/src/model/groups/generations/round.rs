@@ -25,7 +25,7 @@ pub(super) enum Guess {
     /// The epoch before is unknown. The request of a new member began this one if that member gets partitions in it.
     FirstJoin(Option<Trigger>),
     /// No captured request began it, and this member had fallen silent.
-    Timeout(Enrolled),
+    Timeout { silent: Enrolled, start: Start },
     /// No captured request began it. The members held so many partitions before.
     TopicChange { partitions: usize, start: Start },
 }
@@ -48,7 +48,9 @@ impl Round {
                 join.add_to(rebalance);
                 rebalance.origin = join.origin;
             }
-            Guess::Timeout(silent) => rebalance.origin = Some(Origin::unseen(Cause::TimedOut, silent.client)),
+            Guess::Timeout { silent, start } => {
+                rebalance.origin = Some(Origin { start, ..Origin::unseen(Cause::TimedOut, silent.client) });
+            }
             Guess::TopicChange { partitions: before, start } if partitions.is_some_and(|now| now != before) => {
                 rebalance.origin = Some(Origin { start, ..Origin::unseen(Cause::TopicChanged, None) });
             }

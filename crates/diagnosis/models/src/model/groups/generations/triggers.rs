@@ -86,8 +86,9 @@ impl Triggers {
         }
     }
 
-    pub(super) fn has_joins(&self) -> bool {
-        self.0.iter().any(|trigger| trigger.cause() == Some(Cause::Joined))
+    /// Whether a request to join still waits for its response.
+    pub(super) fn has_open_join(&self) -> bool {
+        self.0.iter().any(|trigger| trigger.cause() == Some(Cause::Joined) && trigger.member.is_none())
     }
 
     pub(super) fn has_rejoin_in(&self, message: u64) -> bool {
