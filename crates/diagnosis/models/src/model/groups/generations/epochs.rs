@@ -277,8 +277,15 @@ impl Epochs {
             return;
         }
         let position = state.add_rebalance(answer);
-        if answer.requested() == JOIN_EPOCH {
+        // A consumer whose join is put off gets an empty assignment.
+        let may_be_put_off = answer.protocol != GroupProtocol::Consumer || assigned_topics(answer.response).is_some();
+        if answer.requested() == JOIN_EPOCH && may_be_put_off {
             state.doubt(answer);
+        } else if answer.requested() == JOIN_EPOCH {
+            let origin = Origin::unseen(Cause::Joined, Some(answer.request.sender()));
+            if let Some(rebalance) = answer.rebalance(position) {
+                rebalance.origin = Some(origin);
+            }
         }
         // The first member of a consumer group gets partitions at once. The others have to set up their state first.
         let is_first_member =
@@ -337,7 +344,8 @@ impl Epochs {
                 && let Some(first) = triggers.first()
             {
                 first.add_to(rebalance);
-                rebalance.origin = if seemed_empty { None } else { first.origin };
+                let without_start = first.origin.map(|origin| Origin { start: Start::Unknown, ..origin });
+                rebalance.origin = if seemed_empty { without_start } else { first.origin };
             }
         }
         for trigger in &triggers {
@@ -476,11 +484,13 @@ impl Epochs {
     /// Whether the captured members are all that the group has, and get no further partitions in this epoch.
     fn has_all_members(&self, state: &State, answer: &Answer<'_, '_>, has_changed: bool) -> bool {
         if self.knew_all_partitions && self.holdings.has_partitions() {
+            // A share group's epoch for its state can't be told from the join of a member outside the capture.
+            let is_first_consumer = self.reach.has_all_triggers && answer.protocol == GroupProtocol::Consumer;
             // Only a change can complete the partitions, and this looks at all topics.
             return has_changed
                 && match self.holdings.share(answer.topic_sizes) {
                     Share::All => true,
-                    Share::WithoutGaps => self.reach.has_several_members || self.reach.has_all_triggers,
+                    Share::WithoutGaps => self.reach.has_several_members || is_first_consumer,
                     Share::Part => false,
                 };
         }
