@@ -322,7 +322,9 @@ WITH fetched AS (
         USING (cluster, topic, partition)
     WHERE client IN $clients AND (group_id IS NULL OR group_id = $group) AND topic = coalesce($topic, topic)
 ), own_lags AS (
-    SELECT *, is_certain AND (is_current OR lag > 0) AS must_be_known
+    -- Once a member has left, one outside the capture may commit its partitions.
+    SELECT *, is_certain AND (is_current OR lag > 0)
+        AND NOT EXISTS (FROM group_calls WHERE api = 'LeaveGroup' AND client IN $clients) AS must_be_known
     FROM own LEFT JOIN lags($figure, $group, $clients) USING (cluster, topic, partition)
 )
 SELECT [coalesce(sum(lag) FILTER (is_certain AND NOT is_contested), 0), sum(most)] AS lag,
