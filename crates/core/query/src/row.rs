@@ -433,10 +433,9 @@ pub fn write_times(out: &mut String, mut follows: bool, answered: &AnsweredReque
         Some(_) => out.push_str(" ms for the group"),
         None => {}
     }
-    for (name, time) in [
-        ("delay", answered.delay().filter(|_| is_queued || was_throttled || has_waited)),
-        ("transfer", answered.transfer()),
-    ] {
+    // Without any of these parts, the delay is the whole latency, which the row already shows.
+    let delay = if is_queued || was_throttled || has_waited { answered.delay() } else { None };
+    for (name, time) in [("delay", delay), ("transfer", answered.transfer())] {
         if part(out, name, time, LONG) {
             out.push_str(" ms");
         }

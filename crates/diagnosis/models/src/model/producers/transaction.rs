@@ -96,7 +96,7 @@ impl OpenTime {
         Self { least: duration, most: Some(duration), has_timed_out: false }
     }
 
-    /// The same transaction, counted from an earlier request.
+    /// Moves the start back to a request that came `extra` earlier.
     pub(super) fn longer_by(self, extra: Duration) -> Self {
         Self { least: self.least + extra, most: self.most.map(|most| most + extra), ..self }
     }

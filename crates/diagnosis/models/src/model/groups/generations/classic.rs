@@ -56,7 +56,7 @@ struct Change {
     size: u64,
     /// The number of new members, if all earlier ones are known.
     arrivals: Option<u64>,
-    /// Of the captured members that are missing without having left, the one that fell silent first.
+    /// A captured member that the list lacks although it hasn't left. If there are several, it fell silent first.
     missing: Option<Missing>,
     lacks_uncaptured_member: bool,
 }
@@ -66,7 +66,7 @@ struct Missing {
     client: Client,
     /// When its session could expire.
     expiry: Option<Time>,
-    /// The same by the session timeout of another member, which is likely to be the same.
+    /// When its session could expire, assuming another member's session timeout if its own wasn't captured.
     likely_expiry: Option<Time>,
 }
 
