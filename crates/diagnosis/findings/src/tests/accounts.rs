@@ -5,7 +5,7 @@ use std::ops::Range;
 use kafkascope_base::measured::Measured;
 use kafkascope_models::model::{Fate, Offset};
 use kafkascope_models::scene::Connectivity;
-use kafkascope_models::scene::{Account, Description, Reader};
+use kafkascope_models::scene::{Account, Count, Description, Flows, Reader};
 use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes::{FENCED_LEADER_EPOCH, MESSAGE_TOO_LARGE, NOT_LEADER_OR_FOLLOWER};
@@ -36,6 +36,11 @@ fn batch(offsets: Range<i64>) -> Datum {
 }
 
 fn fetch(scenario: &mut Scenario, offsets: Range<i64>, watermark: i64) {
+    let (request, response) = fetch_messages(offsets, watermark);
+    scenario.exchange(READER, ApiKey::FETCH, 11, &request, &response);
+}
+
+fn fetch_messages(offsets: Range<i64>, watermark: i64) -> ([Set<'static>; 4], [Set<'static>; 5]) {
     let request = [
         ("replicaId", int(-1)),
         ("topics[0].topic", text("t")),
@@ -49,7 +54,7 @@ fn fetch(scenario: &mut Scenario, offsets: Range<i64>, watermark: i64) {
         ("responses[0].partitions[0].preferredReadReplica", int(-1)),
         ("responses[0].partitions[0].records", batch(offsets)),
     ];
-    scenario.exchange(READER, ApiKey::FETCH, 11, &request, &response);
+    (request, response)
 }
 
 /// A fetch of a session in which nothing has changed.
@@ -96,6 +101,25 @@ fn write(scenario: &mut Scenario, link: Link, partition: i64, numbers: Range<i64
     ];
     scenario.exchange(link, ApiKey::PRODUCE, 9, &records(partition, numbers), &response);
     scenario.wait(10);
+}
+
+#[test]
+fn growth_is_a_bound_if_the_first_response_may_have_waited_for_it() {
+    for (wait, expected) in [(100, true), (5000, false)] {
+        let mut scenario = Scenario::new();
+        let (request, response) = fetch_messages(100..104, 104);
+        let id = scenario.request(READER, ApiKey::FETCH, 11, &request);
+        scenario.wait(wait);
+        scenario.response(READER, ApiKey::FETCH, 11, id, &response);
+        scenario.wait(5000);
+        fetch(&mut scenario, 104..110, 110);
+        let total = scenario.analyze(|analysis| {
+            let connectivity = Connectivity::new(analysis.models());
+            let description = Description::new(&connectivity);
+            Flows::new(&description, &connectivity).topics.values().next()?.partitions[0].total()
+        });
+        assert_eq!(total.map(Count::is_exact), Some(expected), "{wait}");
+    }
 }
 
 #[test]

@@ -54,17 +54,29 @@ impl Member {
 
     /// Sends a heartbeat of KIP-848, and gets an epoch and perhaps partitions.
     fn beat(self, it: &mut Scenario, epochs: [i64; 2], topic: Option<&str>, partitions: Option<&[i64]>) {
-        let mut request = self.values(&[("memberEpoch", int(epochs[0]))]);
+        let id = self.send_beat(it, epochs[0], topic);
+        it.wait(1);
+        self.answer_beat(it, id, epochs[1], partitions);
+    }
+
+    fn send_beat(self, it: &mut Scenario, epoch: i64, topic: Option<&str>) -> i32 {
+        let mut request = self.values(&[("memberEpoch", int(epoch))]);
         request.extend(topic.map(|topic| ("subscribedTopicNames[0]", text(topic))));
+        it.request(self.link, ApiKey::CONSUMER_GROUP_HEARTBEAT, 1, &request)
+    }
+
+    fn answer_beat(self, it: &mut Scenario, id: i32, epoch: i64, partitions: Option<&[i64]>) {
         let paths: Vec<String> = (0..4).map(|at| format!("assignment.topicPartitions[0].partitions[{at}]")).collect();
-        let mut response = vec![("memberEpoch", int(epochs[1])), ("heartbeatIntervalMs", int(1000))];
-        if let Some(partitions) = partitions {
+        let mut response = vec![("memberEpoch", int(epoch)), ("heartbeatIntervalMs", int(1000))];
+        if partitions == Some(&[]) {
+            response.push(("assignment.topicPartitions", Datum::Array(Some(Vec::new()))));
+        } else if let Some(partitions) = partitions {
             response.push(("assignment.topicPartitions[0].topicId", Datum::Uuid([7; 16])));
             response.extend(paths.iter().zip(partitions).map(|(path, partition)| (path.as_str(), int(*partition))));
         } else {
             response.push(("assignment", Datum::Struct(None)));
         }
-        it.exchange(self.link, ApiKey::CONSUMER_GROUP_HEARTBEAT, 1, &request, &response);
+        it.response(self.link, ApiKey::CONSUMER_GROUP_HEARTBEAT, 1, id, &response);
     }
 }
 
@@ -117,6 +129,13 @@ fn last(it: &Scenario) -> String {
         let cause = rebalance.cause().map(|cause| cause.name().to_owned());
         let client = rebalance.client().map(|client| models.names.client(client));
         [duration, cause, client].map(|part| part.unwrap_or("-".to_owned())).join(", ")
+    })
+}
+
+fn count(it: &Scenario) -> Option<Measured<u64>> {
+    it.analyze(|analysis| {
+        let groups = &analysis.models().groups;
+        groups.all().find_map(|(_, group)| groups.rebalance_count(group))
     })
 }
 
@@ -278,10 +297,79 @@ fn only_a_member_that_stays_shows_that_there_was_no_rebalance() {
         if !stays {
             A.beat(&mut it, [-1, -1], None, None);
         }
-        let count = it.analyze(|analysis| {
-            let groups = &analysis.models().groups;
-            groups.all().find_map(|(_, group)| groups.rebalance_count(group))
-        });
-        assert_eq!(count, expected.map(Measured::exact));
+        assert_eq!(count(&it), expected.map(Measured::exact));
+    }
+}
+
+#[test]
+fn a_group_that_is_heard_late_may_have_rebalanced_at_another_coordinator() {
+    for (delay, expected) in [(900, Some(Measured::exact(0))), (7000, None)] {
+        let mut it = Scenario::new();
+        it.exchange(Link("other", 9, 1), ApiKey::API_VERSIONS, 0, &[], &[]);
+        it.wait(delay);
+        for _ in 0..3 {
+            A.beat(&mut it, [5, 5], None, None);
+            it.wait(1000);
+        }
+        assert_eq!(count(&it), expected, "{delay}");
+    }
+}
+
+#[test]
+fn a_join_only_begins_an_epoch_if_the_one_before_was_the_latest() {
+    for (assignment, expected) in [(None, "member joined, c"), (Some(&[0, 1][..]), "-, -")] {
+        let mut it = Scenario::new();
+        // With an assignment, the member may be giving up partitions for one that has joined before the capture.
+        A.beat(&mut it, [2, 2], None, assignment);
+        C.beat(&mut it, [0, 3], Some("orders"), None);
+        A.beat(&mut it, [2, 3], None, None);
+        assert!(last(&it).ends_with(expected), "{}", last(&it));
+    }
+}
+
+#[test]
+fn a_join_does_not_begin_a_rebalance_that_was_under_way() {
+    for (previous, expected) in [(3, "member joined, b"), (2, "-, -")] {
+        let mut it = Scenario::new();
+        B.beat(&mut it, [0, 4], Some("orders"), Some(&[2, 3]));
+        A.beat(&mut it, [previous, 4], None, Some(&[0, 1]));
+        assert!(last(&it).ends_with(expected), "{}", last(&it));
+    }
+}
+
+#[test]
+fn a_change_of_topics_begins_with_the_first_heartbeat_that_finds_it() {
+    let mut it = started_with_epochs();
+    for _ in 0..2 {
+        it.wait(1500);
+        A.beat(&mut it, [3, 3], None, None);
+        B.beat(&mut it, [3, 3], None, None);
+    }
+    let first = A.send_beat(&mut it, 3, None);
+    it.wait(20);
+    B.beat(&mut it, [3, 4], None, Some(&[2, 3, 5]));
+    A.answer_beat(&mut it, first, 4, Some(&[0, 1, 4]));
+    assert_eq!(last(&it), "21, topic changed, -");
+}
+
+#[test]
+fn joins_that_were_put_off_show_no_rebalance() {
+    let mut it = Scenario::new();
+    for epochs in [[0, 7], [7, 7]] {
+        B.beat(&mut it, epochs, Some("orders"), Some(&[]));
+        C.beat(&mut it, epochs, Some("orders"), Some(&[]));
+    }
+    A.beat(&mut it, [7, 7], None, None);
+    assert_eq!(it.analyze(|analysis| analysis.models().groups.rebalances().count()), 0);
+}
+
+#[test]
+fn a_follower_may_rejoin_without_a_rebalance() {
+    for (was_told, expected) in [(false, 0), (true, 1)] {
+        let mut it = Scenario::new();
+        let (_, id) = if was_told { B.react(&mut it, 4) } else { B.join(&mut it) };
+        it.response(B.link, ApiKey::JOIN_GROUP, 9, id, &[("generationId", int(5)), ("memberId", text(B.id))]);
+        B.call(&mut it, ApiKey::SYNC_GROUP, 5, 0);
+        assert_eq!(it.analyze(|analysis| analysis.models().groups.rebalances().count()), expected);
     }
 }

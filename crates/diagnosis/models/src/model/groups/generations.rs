@@ -30,7 +30,7 @@ use super::rebalance::{Cause, Rebalance};
 use crate::observation::{Field, Observation, Row, Symbol};
 
 const MAX_REBALANCES: usize = 1 << 16;
-/// Twice the longest default. A group that isn't heard for longer was with a coordinator outside the capture.
+/// Twice the longest default.
 const MAX_HEARTBEAT_INTERVAL: Duration = Duration::from_seconds(10);
 
 #[derive(Debug, Default)]
@@ -65,6 +65,10 @@ struct State {
     is_in_doubt: bool,
     /// The last response has sent a member to another coordinator.
     is_redirected: bool,
+    /// How long the capture had run when it first heard of a generation from before it.
+    unheard: Duration,
+    /// The longest time between two requests of one member.
+    longest_pause: Option<Duration>,
 }
 
 /// A request of a member and the coordinator's response, with what is known beyond their group.
@@ -129,7 +133,7 @@ impl Generations {
     /// The number of rebalances until a time. It is a lower bound unless the capture would have shown each one.
     pub(super) fn rebalances(&self, end: Time) -> Option<Measured<u64>> {
         let state = &self.state;
-        let may_have_more = state.may_have_missed || state.is_in_doubt || state.is_redirected;
+        let may_have_more = state.may_have_missed || state.is_in_doubt || state.is_redirected || state.has_come_late();
         let is_exact = !may_have_more && state.with_all_members == state.count;
         if self.captured() > 0 {
             return Some(if is_exact { Measured::exact(state.count) } else { Measured::at_least(self.captured()) });
@@ -213,14 +217,18 @@ impl Generations {
             // An empty group is deleted when a member of another protocol joins.
             self.restart();
         }
+        if let Some(member) = self.state.roster.get(answer.member_id(), None) {
+            let pause = answer.request.time - member.last_contact;
+            self.state.longest_pause = self.state.longest_pause.max(Some(pause));
+        }
         if requested > self.state.current {
             // The rebalance that led to this generation wasn't captured.
-            let has_come_late = answer.request.time - answer.capture_start > MAX_HEARTBEAT_INTERVAL;
-            self.state.may_have_missed |= self.state.current > 0 || has_come_late;
+            self.state.may_have_missed |= self.state.current > 0;
+            self.state.unheard = answer.request.time - answer.capture_start;
             self.state.triggers.drop_before(answer.request.index);
             self.state.enter(requested, answer.response.time);
             self.classic = Classic::default();
-            self.epochs.lose_track();
+            self.epochs.inherit();
         }
         if answer.protocol == GroupProtocol::Classic {
             self.classic.success(&mut self.state, answer);
@@ -267,6 +275,11 @@ impl State {
     fn enter(&mut self, generation: i64, time: Time) {
         self.current = generation;
         self.since = time;
+    }
+
+    /// Whether its members would have been heard earlier, so that they were with a coordinator outside the capture.
+    fn has_come_late(&self) -> bool {
+        self.unheard > self.longest_pause.map_or(MAX_HEARTBEAT_INTERVAL, |pause| MAX_HEARTBEAT_INTERVAL.min(pause * 2))
     }
 
     /// Hides the last rebalance until a member turns out to take part in it.

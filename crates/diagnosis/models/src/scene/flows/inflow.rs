@@ -196,7 +196,7 @@ impl<'a> Inflow<'a> {
             for reader in &self.account.readers {
                 let sessions = reader.fetches.sessions.iter();
                 known = sessions
-                    .filter_map(|session| waiting_period(models, reader, session, capture_start))
+                    .filter_map(|session| waiting_period(models, (reader, session), partition, capture_start))
                     .fold(known, hull);
             }
             if self.is_replicated()
@@ -222,8 +222,8 @@ fn shape(account: &Account<'_>) -> Shape {
 /// The time in which a session asked for more, if it has reached the end of the log.
 fn waiting_period(
     models: &Models,
-    reader: &Reader<'_>,
-    session: &SessionReading<'_>,
+    (reader, session): (&Reader<'_>, &SessionReading<'_>),
+    partition: &Partition,
     capture_start: Time,
 ) -> Option<Period> {
     if session.reading.backlog() != Some(0) || session.has_gap {
@@ -236,5 +236,8 @@ fn waiting_period(
     if !began_in_capture && session.reading.fresh_from.is_some() {
         return Some((capture_start, session.polled));
     }
-    Some((session.reading.start?.message.time, session.polled))
+    let (start, first_end) = (session.reading.start?, partition.ends.first()?);
+    // What its first response brings may have been written before its request, or while that waited.
+    let has_unplaced_offsets = start.offset < first_end.offset && session.reading.fresh_from.is_none();
+    Some((if has_unplaced_offsets { first_end.time } else { start.message.time }, session.polled))
 }

@@ -33,7 +33,7 @@ pub(super) struct Classic {
 /// What the capture shows of the rebalance that has led to the current generation.
 #[derive(Debug)]
 struct Round {
-    /// It is certain that there was a rebalance. A static member gets the generation without one when it restarts.
+    /// It is certain that there was a rebalance. Some requests to join get the generation without one.
     is_counted: bool,
     position: Option<usize>,
     /// The generation before, if it was captured.
@@ -171,7 +171,7 @@ impl Classic {
         }
         let Some(round) = &mut self.round else { return };
         round.add_member(&member, trigger);
-        if !round.is_counted && (round.previous.is_some() || shows_rebalance(answer)) {
+        if !round.is_counted && (round.previous.is_some() || round.is_shown_by(&member, answer)) {
             round.is_counted = true;
             round.position = state.add_rebalance(answer);
         }
@@ -207,15 +207,6 @@ impl Classic {
             change: None,
         });
     }
-}
-
-/// Whether a JoinGroup response can't be the one that a static member gets for taking the place of its predecessor.
-fn shows_rebalance(answer: &Answer<'_, '_>) -> bool {
-    let may_be_restart = answer.static_id().is_some() && answer.request.top().name(Field::Member).is_none();
-    let leads = answer.response.has(Field::Peer);
-    // Since KIP-814, a leader that restarts gets the list of members too, and is told to skip the assignment.
-    let keeps_assignment = answer.response.top().int(Field::SkipAssignment).is_some_and(|skips| skips != 0);
-    !may_be_restart || (leads && !keeps_assignment)
 }
 
 /// Replaces the roster by the list that the leader gets, and returns the difference.
@@ -281,6 +272,22 @@ impl Round {
         if self.first_join.is_none() && request.cause() == Some(Cause::Joined) {
             self.first_join = Some(request);
         }
+    }
+
+    /// Whether a JoinGroup response can't be one that a stable group gives: to a static member that takes the place of
+    /// its predecessor, or to a follower that rejoins with the same subscription.
+    fn is_shown_by(&self, member: &Enrolled, answer: &Answer<'_, '_>) -> bool {
+        let leads = answer.response.has(Field::Peer);
+        let asks_for_id = answer.request.top().name(Field::Member).is_none();
+        if asks_for_id && answer.static_id().is_some() {
+            // Since KIP-814, a leader that restarts gets the list of members too, and is told to skip the assignment.
+            let keeps_assignment = answer.response.top().int(Field::SkipAssignment).is_some_and(|skips| skips != 0);
+            return leads && !keeps_assignment;
+        }
+        let is_new = member.entered == Some(member.generation);
+        let has_other_sign = self.joined > 1 || self.first.is_some_and(|first| first.message < answer.request.index);
+        let has_waited = answer.response.time - answer.request.time > MAX_OVERTAKING;
+        leads || is_new || has_other_sign || has_waited
     }
 
     fn has_all_members(&self) -> bool {

@@ -62,6 +62,8 @@ struct CurrentEpoch {
     last_quiet: Option<Time>,
     /// A member from before the capture has sent its subscription, which may be a new one.
     may_have_resubscribed: bool,
+    /// It is from before the capture, and its members may only keep it while they give up partitions for a later one.
+    may_be_outdated: bool,
 }
 
 /// What suggests that the capture has all members, where their partitions don't prove it.
@@ -148,8 +150,14 @@ impl Epochs {
         self.remove(state, Some(member.id));
     }
 
+    /// Notes that a member has an epoch whose rebalance wasn't captured.
+    pub(super) fn inherit(&mut self) {
+        self.lose_track();
+        self.current.may_be_outdated = true;
+    }
+
     /// Notes that the capture lacks a rebalance.
-    pub(super) fn lose_track(&mut self) {
+    fn lose_track(&mut self) {
         self.rounds.clear();
         self.current = CurrentEpoch::default();
         self.spent_triggers = 0;
@@ -211,7 +219,7 @@ impl Epochs {
         let previous = if is_new { granted - 1 } else { member.generation.max(answer.requested()) };
         // A member whose join was put off gets the epoch of the others, but has no part in it.
         if granted > previous && !state.triggers.has_join_of(id) {
-            self.advance(answer, previous);
+            self.advance(answer, &member, previous);
             if !is_new && granted == state.current {
                 state.confirm(answer, state.last);
             }
@@ -341,6 +349,7 @@ impl Epochs {
         if let Some(rebalance) = answer.rebalance(position) {
             rebalance.first_sign = first_sign.response;
             if unexplained == 0
+                && !before.may_be_outdated
                 && let Some(first) = triggers.first()
             {
                 first.add_to(rebalance);
@@ -409,12 +418,20 @@ impl Epochs {
     }
 
     /// Notes that a member gets a later epoch than `previous`. That also ends its part in the epochs that it skips.
-    fn advance(&mut self, answer: &mut Answer<'_, '_>, previous: i64) {
+    fn advance(&mut self, answer: &mut Answer<'_, '_>, member: &Enrolled, previous: i64) {
         let granted = answer.granted();
-        for round in self.rounds.iter().filter(|round| previous < round.epoch && round.epoch <= granted) {
+        for round in self.rounds.iter_mut().filter(|round| previous < round.epoch && round.epoch <= granted) {
             answer.extend(round.position);
-            if let Some(rebalance) = answer.rebalance(round.position) {
-                rebalance.joined += 1;
+            // Heartbeats that are under way together may be answered in any order.
+            if let Guess::TopicChange { start: Start::At(start), .. } = &mut round.guess {
+                *start = answer.request.time.min(*start);
+            }
+            let Some(rebalance) = answer.rebalance(round.position) else { continue };
+            rebalance.joined += 1;
+            // If a member from before the capture skips the epoch before a join, the rebalance was under way then.
+            if matches!(round.guess, Guess::FirstJoin(_)) && member.entered.is_none() && previous + 1 < round.epoch {
+                round.guess = Guess::FirstJoin(None);
+                rebalance.origin = None;
             }
         }
     }
@@ -440,6 +457,7 @@ impl Epochs {
                 self.rounds.retain(|round| round.is_complete);
             }
             Difference::None if !member.is_revoking && is_heartbeat(answer.request.key) => {
+                self.current.may_be_outdated = false;
                 let acted_on = answer.request.time - MAX_DEFERRAL;
                 state.triggers.drop_requests_until(acted_on);
                 if state.since < acted_on {
@@ -497,8 +515,11 @@ impl Epochs {
         let Some(all_moved) = self.current.all_moved else { return false };
         let were_all_heard_after =
             |time: Time| state.roster.quietest().is_some_and(|member| member.last_contact > time);
+        // Members whose joins were put off have an epoch, but say nothing about those that took part in it.
+        let last = state.last.and_then(|position| answer.rebalances.get(position));
+        let has_participant = last.is_none_or(|rebalance| !rebalance.is_doubtful);
         // A capture with the members of several hosts was made at the coordinator.
-        if self.reach.has_several_hosts {
+        if self.reach.has_several_hosts && has_participant {
             return were_all_heard_after(all_moved);
         }
         // The first member that was captured may have been put off, and then gets the next epoch by this time.
