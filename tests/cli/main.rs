@@ -23,6 +23,7 @@ mod bytes;
 mod check;
 mod clusters;
 #[cfg(unix)]
+mod comparisons;
 mod completions;
 mod config;
 mod connections;

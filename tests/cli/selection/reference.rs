@@ -105,7 +105,7 @@ fn fits(condition: &Condition, actual: &Json, is_count: bool) -> bool {
         return if is_count { number != Some(0) } else { !actual.is_null() };
     }
     let text = if is_ordering(operator) { None } else { actual.as_str() };
-    let is_keyword = operator == Operator::Equal && (actual.is_null() || actual.is_boolean());
+    let is_keyword = operator == Operator::Equal && actual.is_boolean();
     condition.values.iter().any(|value| match value {
         Value::Number(wanted) => number.is_some_and(|number| compares(number, operator, *wanted)),
         Value::Range(low, high) => number.is_some_and(|number| (*low..=*high).contains(&number)),
@@ -115,6 +115,7 @@ fn fits(condition: &Condition, actual: &Json, is_count: bool) -> bool {
                 || number.zip(*wanted).is_some_and(|(number, wanted)| compares(number, operator, wanted))
                 || (is_keyword && spells(&actual.to_string(), |text| pattern.matches(text.as_bytes())))
         }
+        Value::Null => actual.is_null(),
         _ => false,
     })
 }

@@ -16,7 +16,7 @@
 
 mod binding;
 mod columns;
-mod condition;
+mod comparison;
 mod connections;
 mod contents;
 mod cursor;
@@ -49,6 +49,7 @@ mod wireshark;
 mod words;
 
 pub use columns::{ColumnFilter, ColumnName, ColumnValue, Word};
+pub use comparison::Operand;
 pub use connections::ConnectionConditions;
 pub use contents::Contents;
 pub use cursor::Cursor;

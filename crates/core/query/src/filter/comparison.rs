@@ -1,38 +1,74 @@
-//! Compares values of messages with those of a condition.
+//! The comparison of a value with those of a condition. Readers of messages only say what kind of [`Operand`] they have.
+//!
+//! docs/filter.md has the rules, and `tests/cli/comparisons.rs` tries them on each kind.
 
+mod decimal;
+mod literal;
+mod times;
+
+use std::cmp::Ordering;
 use std::net::SocketAddr;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use kafkascope_base::time::Time;
 
+use self::decimal::Decimal;
+pub(super) use self::literal::Literal;
 use super::{Condition, Operator, Pattern, Value};
 use crate::zone::Zone;
 
+/// One value that a message has.
+#[derive(Debug, Clone, Copy)]
+pub enum Operand<'a> {
+    Null,
+    /// A boolean in a key or value. Unlike those of the protocol, it is no number.
+    Bool(bool),
+    /// A number of the protocol, or the length of an array.
+    Integer(i64),
+    /// A number of the protocol that has a name, whose case doesn't matter.
+    Code(&'a str, i64),
+    /// A number in a key, value or header, of any size. Patterns apply to its digits.
+    Digits(&'a [u8]),
+    Float(f32),
+    Double(f64),
+    /// A string, or bytes that are printed as they are.
+    Text(&'a [u8]),
+    /// Bytes that are printed as something else, such as a `long`. They have no order, even if they look like digits.
+    Encoded(&'a [u8]),
+    /// Bytes in a key or value. JSON has them in base64, even if they are text.
+    Bytes(&'a [u8]),
+    /// A date, a time or a symbol in a key or value. Trees show its number beside the text, so either may be typed.
+    Labeled(&'a [u8], i64),
+    /// A length of time with its unit, such as `90.5s`.
+    Duration(&'a [u8]),
+    Address(SocketAddr),
+    /// The time of a packet, and the zone of times of day.
+    CaptureTime(Time, &'a Zone),
+}
+
 impl Condition {
+    /// Whether an operand meets the condition.
+    pub fn accepts(&self, operand: Operand<'_>) -> bool {
+        if self.operator == Operator::Exists {
+            return !matches!(operand, Operand::Null);
+        }
+        self.values.iter().any(|value| operand.meets(self.operator, value))
+    }
+
+    #[inline]
     pub fn accepts_number(&self, number: i64) -> bool {
-        self.accepts_range(number, number)
+        self.accepts(Operand::Integer(number))
+    }
+
+    #[inline]
+    pub(super) fn accepts_text(&self, text: &[u8]) -> bool {
+        self.accepts(Operand::Text(text))
     }
 
     /// A count of none is 0, but it doesn't meet the name of its field alone.
     pub(super) fn accepts_count(&self, count: i64) -> bool {
         (count > 0 || self.operator != Operator::Exists) && self.accepts_number(count)
-    }
-
-    /// Whether a number from `first` to `last` is accepted.
-    pub(super) fn accepts_range(&self, first: i64, last: i64) -> bool {
-        let accepts = |expected: i64| match self.operator {
-            Operator::Equal => (first..=last).contains(&expected),
-            Operator::Less => first < expected,
-            Operator::LessOrEqual => first <= expected,
-            Operator::Greater => last > expected,
-            Operator::GreaterOrEqual => last >= expected,
-            Operator::Exists | Operator::Contains | Operator::Matches => false,
-        };
-        self.accepts(|value| match value {
-            Value::Number(expected) | Value::Any(_, Some(expected)) => accepts(*expected),
-            Value::Range(low, high) => first <= *high && last >= *low,
-            Value::Time(range) => range.accepts_timestamp(self.operator, first),
-            _ => false,
-        })
     }
 
     /// The numbers among its values, and the ends of its ranges.
@@ -47,62 +83,135 @@ impl Condition {
             .flatten()
     }
 
-    pub(super) fn accepts_float(&self, number: f64) -> bool {
-        super::datum::accepts_digits(self, format!("{number:?}").as_bytes())
-    }
-
-    pub(super) fn accepts_text(&self, text: &[u8]) -> bool {
-        self.accepts(|value| match value {
-            Value::Text(pattern) | Value::Any(pattern, _) => self.compares_text() && pattern.matches(text),
-            // As with the list of its numbers, which are texts too.
-            Value::Range(low, high) => str::from_utf8(text).is_ok_and(|text| {
-                text.parse().is_ok_and(|number: i64| (*low..=*high).contains(&number) && number.to_string() == text)
-            }),
-            _ => false,
-        })
-    }
-
-    /// Like [`Condition::accepts_text`], for names of codes, whose case doesn't matter.
-    pub(super) fn accepts_name(&self, name: &str) -> bool {
-        self.accepts(|value| match value {
-            Value::Any(Pattern::Exact(expected), _) if self.compares_text() => {
-                name.as_bytes().eq_ignore_ascii_case(expected)
-            }
-            _ => self.accepts_text(name.as_bytes()),
-        })
-    }
-
     /// Whether one of the values is a text.
     pub fn has_text(&self) -> bool {
         self.values.iter().any(|value| matches!(value, Value::Text(_)))
     }
 
-    /// Whether the condition is `= null`.
-    pub(super) fn accepts_null(&self) -> bool {
-        self.values.iter().any(|value| matches!(value, Value::Any(Pattern::Exact(text), _) if **text == *b"null"))
-    }
-
-    pub(super) fn accepts_time(&self, time: Time, zone: &Zone) -> bool {
-        self.accepts(|value| matches!(value, Value::Time(range) if range.accepts(self.operator, time, zone)))
-    }
-
-    pub(super) fn accepts_address(&self, address: SocketAddr) -> bool {
-        self.accepts(|value| matches!(value, Value::Address(range) if range.contains(address)))
-            || self.accepts_number(address.port().into())
-    }
-
     /// Whether the text of the condition is in a line.
     pub fn is_in(&self, line: &str) -> bool {
-        let is_in = |text: &[u8]| std::str::from_utf8(text).is_ok_and(|text| line.contains(text));
-        self.accepts(|value| matches!(value, Value::Text(Pattern::Exact(text)) if is_in(text)))
+        let is_in = |text: &[u8]| str::from_utf8(text).is_ok_and(|text| line.contains(text));
+        self.operator == Operator::Exists
+            || self.values.iter().any(|value| matches!(value, Value::Text(Pattern::Exact(text)) if is_in(text)))
+    }
+}
+
+impl Operator {
+    /// Whether it holds for an operand that is less than, equal to or greater than a value. `None` is neither.
+    fn holds(self, order: Option<Ordering>) -> bool {
+        order.is_some_and(|order| match self {
+            Self::Equal => order.is_eq(),
+            Self::Less => order.is_lt(),
+            Self::LessOrEqual => order.is_le(),
+            Self::Greater => order.is_gt(),
+            Self::GreaterOrEqual => order.is_ge(),
+            Self::Exists | Self::Contains | Self::Matches => false,
+        })
+    }
+}
+
+impl Operand<'_> {
+    fn meets(self, operator: Operator, value: &Value) -> bool {
+        match (value, self) {
+            (Value::Number(wanted), Self::Integer(number) | Self::Code(_, number)) => {
+                operator.holds(Some(number.cmp(wanted)))
+            }
+            (Value::Number(_) | Value::Range(..), Self::Address(address)) => {
+                Self::Integer(address.port().into()).meets(operator, value)
+            }
+            (Value::Range(low, high), _) => {
+                Operator::GreaterOrEqual.holds(self.order(Literal::Integer(*low)))
+                    && Operator::LessOrEqual.holds(self.order(Literal::Integer(*high)))
+            }
+            (Value::Any(Pattern::Exact(text), integer), _) if operator.is_ordering() => {
+                operator.holds(self.order(Literal::new(text, *integer)))
+            }
+            (Value::Any(Pattern::Exact(text), integer), _) => self.equals(text, Literal::new(text, *integer)),
+            (Value::Text(pattern) | Value::Any(pattern, _), _) => !operator.is_ordering() && self.matches(pattern),
+            (Value::Null, Self::Null) => true,
+            (Value::Time(range), Self::Integer(number) | Self::Code(_, number)) => {
+                range.accepts_timestamp(operator, number)
+            }
+            (Value::Time(range), Self::CaptureTime(time, zone)) => range.accepts(operator, time, zone),
+            (Value::Address(range), Self::Address(address)) => range.contains(address),
+            _ => false,
+        }
     }
 
-    /// Whether one of the values is accepted. Without values, everything is.
-    fn accepts(&self, accepts: impl Fn(&Value) -> bool) -> bool {
-        self.operator == Operator::Exists || self.values.iter().any(accepts)
+    /// Whether it is the value that was `typed`.
+    fn equals(self, typed: &[u8], literal: Literal<'_>) -> bool {
+        let has_same_value = || Operator::Equal.holds(self.order(literal));
+        match self {
+            Self::Bool(flag) => typed.eq_ignore_ascii_case(name_of(flag).as_bytes()),
+            Self::Code(name, _) => typed.eq_ignore_ascii_case(name.as_bytes()) || has_same_value(),
+            Self::Float(number) if !number.is_finite() => typed == text_of(number).as_bytes(),
+            Self::Double(number) if !number.is_finite() => typed == text_of(number).as_bytes(),
+            // The key `007` isn't `7`.
+            Self::Text(text) if literal.is_number() => text == typed,
+            Self::Labeled(_, number) if literal.is_number() => Self::Integer(number).equals(typed, literal),
+            Self::Text(text) | Self::Labeled(text, _) | Self::Digits(text) | Self::Duration(text) => {
+                text == typed || has_same_value()
+            }
+            Self::Encoded(bytes) => bytes == typed,
+            Self::Bytes(bytes) => bytes == typed || STANDARD.decode(typed).is_ok_and(|meant| meant == bytes),
+            Self::Integer(_) | Self::Float(_) | Self::Double(_) => has_same_value(),
+            Self::Null | Self::Address(_) | Self::CaptureTime(..) => false,
+        }
     }
 
-    fn compares_text(&self) -> bool {
-        matches!(self.operator, Operator::Equal | Operator::Contains | Operator::Matches)
+    /// Whether it is less than, equal to or greater than a literal. `None` if the two have no order.
+    fn order(self, literal: Literal<'_>) -> Option<Ordering> {
+        match (self, literal) {
+            (Self::Integer(number) | Self::Code(_, number), Literal::Integer(wanted)) => Some(number.cmp(&wanted)),
+            (Self::Text(text) | Self::Labeled(text, _), Literal::Integer(year)) if times::is_year_for(text, year) => {
+                Some(text.cmp(itoa::Buffer::new().format(year).as_bytes()))
+            }
+            (Self::Text(text) | Self::Labeled(text, _), Literal::Text(wanted)) => {
+                // Other texts are in the order of their bytes, which suits dates and times.
+                Decimal::parse(text).is_none().then(|| times::order(text, wanted))
+            }
+            (Self::Integer(number) | Self::Code(_, number) | Self::Labeled(_, number), _) => {
+                literal.order_of_digits(itoa::Buffer::new().format(number).as_bytes())
+            }
+            (Self::Digits(text) | Self::Text(text), _) => literal.order_of_digits(text),
+            (Self::Float(number), _) => number.partial_cmp(&literal.float()?),
+            (Self::Double(number), _) => number.partial_cmp(&literal.float()?),
+            (Self::Duration(text), _) => Some(Literal::Text(text).duration()?.cmp(&literal.duration()?)),
+            (
+                Self::Null
+                | Self::Bool(_)
+                | Self::Encoded(_)
+                | Self::Bytes(_)
+                | Self::Address(_)
+                | Self::CaptureTime(..),
+                _,
+            ) => None,
+        }
     }
+
+    /// Whether it has a text, and that matches.
+    fn matches(self, pattern: &Pattern) -> bool {
+        match self {
+            Self::Text(text)
+            | Self::Digits(text)
+            | Self::Encoded(text)
+            | Self::Bytes(text)
+            | Self::Labeled(text, _)
+            | Self::Duration(text) => pattern.matches(text),
+            Self::Bool(flag) => pattern.matches(name_of(flag).as_bytes()),
+            Self::Code(name, _) => pattern.matches(name.as_bytes()),
+            Self::Float(number) => pattern.matches(text_of(number).as_bytes()),
+            Self::Double(number) => pattern.matches(text_of(number).as_bytes()),
+            Self::Null | Self::Integer(_) | Self::Address(_) | Self::CaptureTime(..) => false,
+        }
+    }
+}
+
+pub(super) fn name_of(flag: bool) -> &'static str {
+    if flag { "true" } else { "false" }
+}
+
+/// A floating-point number as in our JSON.
+fn text_of(number: impl std::fmt::Debug) -> String {
+    format!("{number:?}").replace("inf", "Infinity")
 }

@@ -1,22 +1,25 @@
 //! Evaluates conditions on everything that a message contains, including records and payloads.
 
 use kafkascope_protocol::datum;
-use kafkascope_protocol::datum::{Scalar, Sink};
 use kafkascope_protocol::dissect::{
-    DecodeOptions, DecodedValue, Fault, Format, Member, Nesting, SchemaValue, Scope, Span, Value, ValueProblem, Visitor,
+    DecodeOptions, DecodedValue, Fault, Format, Member, Nesting, PlainRecord, SchemaValue, Scope, Span, Value,
+    ValueProblem, Visitor,
 };
 use kafkascope_protocol::protocol::{self, Plan};
 use kafkascope_protocol::values::FailureKind;
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
 
 use super::cursor::Cursor;
-use super::datum::{DatumMatcher, Target, accepts_digits, accepts_text};
+use super::datum::{DatumMatcher, Target};
 use super::elements::{Elements, Kind};
 use super::evaluation::Evaluation;
 use super::field::{Field, Getter, RecordGetter};
 use super::record::{self, RecordHead};
 use super::role::sasl_user;
-use super::{Condition, ConditionSet, Operator, Unsearched};
+use super::{Condition, ConditionSet, Operand, Operator, Unsearched};
+
+/// What a key, value or header is compared as. `None` if it has no format or schema, so that it counts as text.
+type Forms<'a> = Option<&'a [Operand<'a>]>;
 
 /// Decodes a whole message. Stops as soon as all wanted conditions are met.
 #[allow(clippy::struct_excessive_bools, reason = "independent facts about the current scope")]
@@ -27,6 +30,8 @@ pub struct Contents<'m, 'p> {
     in_legacy_record: bool,
     has_named_headers: bool,
     measures_records: bool,
+    /// All conditions are on the keys and values of records, so the other fields needn't be visited.
+    takes_plain_records: bool,
     /// Conditions on the value of the current header of a record, by its name.
     on_header: ConditionSet,
     /// The latest payload.
@@ -51,8 +56,10 @@ impl<'m, 'p> Contents<'m, 'p> {
                 RecordGetter::Number(_) => {}
             }
         }
+        let on_other_fields = ConditionSet::of(evaluation.conditions, |condition| !is_only_on_parts(&condition.field));
         Self {
             targets: Target::all(&evaluation),
+            takes_plain_records: !evaluation.wanted.intersects(on_other_fields) && evaluation.meanings.is_none(),
             has_named_headers,
             measures_records,
             evaluation,
@@ -109,9 +116,8 @@ impl<'m, 'p> Contents<'m, 'p> {
         }
     }
 
-    /// Evaluates conditions such as `records.headers.trace-id = 7` on the key or value of a header. `scalar` is the
-    /// number or UUID that the value stands for.
-    fn header_part(&mut self, key: &str, value: Value<'_>, scalar: Option<&str>) {
+    /// Evaluates conditions such as `records.headers.trace-id = 7` on the key or value of a header.
+    fn header_part(&mut self, key: &str, value: Value<'_>, forms: Forms<'_>) {
         let named = std::mem::take(&mut self.on_header);
         let conditions = self.evaluation.conditions;
         if let ("key", Value::Bytes(Some(name))) = (key, value) {
@@ -123,11 +129,9 @@ impl<'m, 'p> Contents<'m, 'p> {
             self.evaluation.end();
             self.each(|evaluation, _, number, _| {
                 evaluation.note(number, named.contains(number), |condition| match value {
-                    Value::Bytes(Some(bytes)) if let Some(scalar) = scalar => {
-                        accepts_digits(condition, scalar.as_bytes()) || condition.accepts_text(bytes)
-                    }
-                    Value::Bytes(Some(bytes)) => accepts_text(condition, bytes),
-                    Value::Bytes(None) if condition.accepts_null() => true,
+                    _ if let Some(forms) = forms => forms.iter().any(|form| condition.accepts(*form)),
+                    Value::Bytes(Some(bytes)) => condition.accepts_text(bytes),
+                    Value::Bytes(None) if condition.accepts(Operand::Null) => true,
                     _ => condition.operator == Operator::Exists,
                 });
             });
@@ -135,18 +139,15 @@ impl<'m, 'p> Contents<'m, 'p> {
         }
     }
 
-    /// The part of a record that a member is, if conditions are about it.
-    fn wanted_part(&self, member: Member<'_>, is_wanted: impl Fn(&Target) -> bool) -> Option<RecordPart> {
-        if self.targets.is_empty() {
-            return None;
-        }
-        let part = record::part_of(member)?;
-        self.targets.iter().any(|target| target.part == part && is_wanted(target)).then_some(part)
+    fn has_target(&self, part: RecordPart, is_wanted: impl Fn(&Target) -> bool) -> bool {
+        self.targets.iter().any(|target| target.part == part && is_wanted(target))
     }
 
     /// Looks into a key or value that has no schema. It may be JSON.
-    fn plain_part(&mut self, member: Member<'_>, bytes: &[u8]) {
-        let Some(part) = self.wanted_part(member, Target::is_inside) else { return };
+    fn look_into_plain(&mut self, part: RecordPart, bytes: &[u8]) {
+        if !self.has_target(part, Target::is_inside) {
+            return;
+        }
         if record::looks_like_json(bytes) {
             DatumMatcher::new(&mut self.evaluation, &self.targets, part).json(bytes);
         } else if let Some(decoders) = self.evaluation.decoding.decoders
@@ -155,6 +156,44 @@ impl<'m, 'p> Contents<'m, 'p> {
         {
             decoders.likely_ids().add_filtered();
         }
+    }
+
+    /// Looks into a key or value with a schema. Returns what its bytes are compared as.
+    fn look_into_decoded<'v>(&mut self, part: RecordPart, value: &SchemaValue<'v, 'p>) -> Operand<'v> {
+        if !self.has_target(part, |_| true) {
+            return Operand::Encoded(value.bytes);
+        }
+        if let Some(problem) = datum::emit(value, &mut DatumMatcher::new(&mut self.evaluation, &self.targets, part)) {
+            problem.tally().add_filtered();
+            if matches!(problem, ValueProblem::Schema(_, failure) if failure.kind == FailureKind::Encrypted) {
+                self.unsearched.get_or_insert(Unsearched::Encrypted);
+            }
+            return Operand::Text(value.bytes);
+        }
+        if let Some((remark, decoders)) = value.remark().zip(self.evaluation.decoding.decoders) {
+            decoders.remarks(remark).add_filtered();
+        }
+        Operand::Encoded(value.bytes)
+    }
+
+    /// Evaluates conditions on the key or value of a [`PlainRecord`], and on what is in it.
+    fn plain_part(&mut self, part: RecordPart, bytes: Option<&[u8]>, decoded: Option<&SchemaValue<'_, 'p>>) {
+        let whole = match (decoded, bytes) {
+            (Some(decoded), _) => self.look_into_decoded(part, decoded),
+            (None, Some(bytes)) => {
+                self.look_into_plain(part, bytes);
+                Operand::Text(bytes)
+            }
+            (None, None) => Operand::Null,
+        };
+        if !self.has_target(part, |target| !target.is_inside()) {
+            return;
+        }
+        self.each(|evaluation, cursor, number, condition| {
+            if matches!(&condition.field, Field::Path(path) if cursor.is_at(path, Some(part.name()))) {
+                evaluation.note_operand(number, whole);
+            }
+        });
     }
 
     fn measure(&mut self, member: Member<'p>, value: Value<'_>) {
@@ -171,25 +210,22 @@ impl<'m, 'p> Contents<'m, 'p> {
         });
     }
 
-    fn any_value(&mut self, member: Member<'p>, value: Value<'_>, scalar: Option<&str>) {
+    fn any_value(&mut self, member: Member<'p>, value: Value<'_>, forms: Forms<'_>) {
         let field = member.field();
         self.measure(member, value);
         if self.in_legacy_record || field.is_none_or(|field| !field.hidden) {
             let key = field.map(protocol::Field::key);
-            self.value_of(key, member, value);
+            self.value_of(key, member, value, forms);
             if self.has_named_headers
                 && let Some(key) = key
                 && self.cursor.is_in_record_header()
             {
-                self.header_part(key, value, scalar);
+                self.header_part(key, value, forms);
             }
-        }
-        if let (Value::Bytes(Some(bytes)), None) = (value, scalar) {
-            self.plain_part(member, bytes);
         }
     }
 
-    fn value_of(&mut self, key: Option<&'p str>, member: Member<'p>, value: Value<'_>) {
+    fn value_of(&mut self, key: Option<&'p str>, member: Member<'p>, value: Value<'_>, forms: Forms<'_>) {
         let Self { ref cursor, in_batch, payload, .. } = *self;
         if cursor.is_in_message_header() {
             return;
@@ -203,7 +239,10 @@ impl<'m, 'p> Contents<'m, 'p> {
                 Getter::Path(path) => {
                     let is_empty = is_length && matches!(value, Value::Int(0));
                     if cursor.is_at(path, key) && !(is_empty && condition.operator == Operator::Exists) {
-                        evaluation.note_any(number, member, value);
+                        match forms {
+                            Some(forms) => forms.iter().for_each(|form| evaluation.note_operand(number, *form)),
+                            None => evaluation.note_any(number, member, value),
+                        }
                         evaluation.note_meaning(number, cursor, key);
                     }
                 }
@@ -251,6 +290,11 @@ fn each<'m, 'p>(
     }
 }
 
+/// Whether a field is the key or value of a record, or in it. `key` and `value` alone also mean those of headers.
+fn is_only_on_parts(field: &Field) -> bool {
+    matches!(field, Field::Path(path) if path.keys.len() > 1 && record::split_path(path).is_some())
+}
+
 /// The value that a field has at the start of a record.
 fn number_in_head(field: &Field, head: RecordHead, offset: Option<i64>, cursor: &Cursor<'_>) -> Option<i64> {
     if let Getter::Record(RecordGetter::Number(number_of)) = field.getter() {
@@ -278,9 +322,9 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
         match scope {
             // An array of structs stands for its length, and any other for its elements.
             Scope::Array(member, element, Some(count)) if matches!(element.ty, protocol::Type::Struct(_)) => {
-                self.value_of(None, member, Value::Int(count.into()));
+                self.value_of(None, member, Value::Int(count.into()), None);
             }
-            Scope::Array(member, _, None) => self.value_of(None, member, Value::NullStruct),
+            Scope::Array(member, _, None) => self.value_of(None, member, Value::NullStruct, None),
             _ => {}
         }
     }
@@ -302,44 +346,60 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
 
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
         self.any_value(member, value, None);
+        if let (Value::Bytes(Some(bytes)), false) = (value, self.targets.is_empty())
+            && let Some(part) = record::part_of(member)
+        {
+            self.look_into_plain(part, bytes);
+        }
     }
 
-    fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, _: Span) {
-        // What is printed as hex can be searched for as hex, and by its bytes too.
-        let is_hex = format == Format::Hex;
-        let decoded = if format.is_scalar() || is_hex { format.decode(bytes).value } else { None };
-        let scalar =
-            decoded.as_ref().map(|(DecodedValue::Text(text) | DecodedValue::Json(text))| text.trim_matches('"'));
-        if let Some(scalar) = scalar {
-            if let Some(part) = self.wanted_part(member, |_| true) {
-                let is_number = matches!(decoded, Some(DecodedValue::Json(_)));
-                let scalar =
-                    if is_number { Scalar::Digits(scalar.as_bytes()) } else { Scalar::Text(scalar.as_bytes()) };
-                DatumMatcher::new(&mut self.evaluation, &self.targets, part).scalar(scalar);
-            } else if member.field().is_some_and(|field| !field.is_record_part()) {
-                let value = scalar.parse().map(Value::Int).or_else(|_| scalar.parse().map(Value::Float));
-                let value = value.unwrap_or(Value::String(Some(scalar.as_bytes())));
-                self.value_of(Some("value"), member, value);
-            }
+    fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, span: Span) {
+        let value = Value::Bytes(Some(bytes));
+        if matches!(format, Format::Text | Format::Json) {
+            return self.value(member, value, span);
         }
-        self.any_value(member, Value::Bytes(Some(bytes)), scalar);
-        if is_hex && scalar.is_some() {
-            self.plain_part(member, bytes);
+        let decoded = format.decode(bytes).value;
+        let encoded = Operand::Encoded(bytes);
+        let forms: &[Operand<'_>] = match &decoded {
+            // What is printed as hex can be searched for as hex, and by its bytes too.
+            Some(DecodedValue::Text(hex)) if format == Format::Hex => {
+                &[Operand::Encoded(hex.as_bytes()), Operand::Text(bytes)]
+            }
+            Some(DecodedValue::Text(text)) => &[Operand::Text(text.as_bytes()), encoded],
+            Some(DecodedValue::Json(number)) => &[Operand::Digits(number.trim_matches('"').as_bytes()), encoded],
+            None => &[encoded],
+        };
+        self.any_value(member, value, Some(forms));
+        if (format == Format::Hex || decoded.is_none())
+            && let Some(part) = record::part_of(member)
+        {
+            self.look_into_plain(part, bytes);
         }
     }
 
     fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {
-        self.measure(member, Value::Bytes(Some(value.bytes)));
-        self.value_of(member.field().map(protocol::Field::key), member, Value::Bytes(Some(value.bytes)));
-        let Some(part) = self.wanted_part(member, |_| true) else { return };
-        if let Some(problem) = datum::emit(value, &mut DatumMatcher::new(&mut self.evaluation, &self.targets, part)) {
-            problem.tally().add_filtered();
-            if matches!(problem, ValueProblem::Schema(_, failure) if failure.kind == FailureKind::Encrypted) {
-                self.unsearched.get_or_insert(Unsearched::Encrypted);
-            }
-        } else if let Some((remark, decoders)) = value.remark().zip(self.evaluation.decoding.decoders) {
-            decoders.remarks(remark).add_filtered();
-        }
+        let bytes = Value::Bytes(Some(value.bytes));
+        self.measure(member, bytes);
+        let whole = match record::part_of(member) {
+            Some(part) => self.look_into_decoded(part, value),
+            None => Operand::Encoded(value.bytes),
+        };
+        self.value_of(member.field().map(protocol::Field::key), member, bytes, Some(&[whole]));
+    }
+
+    fn takes_plain_records(&self) -> bool {
+        self.takes_plain_records
+    }
+
+    fn plain_record(&mut self, record: &PlainRecord<'_>) {
+        self.schema_record(record, &[None, None]);
+    }
+
+    fn schema_record(&mut self, record: &PlainRecord<'_>, [key, value]: &[Option<SchemaValue<'_, 'p>>; 2]) {
+        self.evaluation.begin(Kind::Item);
+        self.plain_part(RecordPart::Key, record.key, key.as_ref());
+        self.plain_part(RecordPart::Value, record.value, value.as_ref());
+        self.evaluation.end();
     }
 
     fn record(&mut self, offset: i64, timestamp: i64) {
@@ -359,7 +419,7 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
             }
         });
         self.measure(member, plain);
-        self.value_of(None, member, plain);
+        self.value_of(None, member, plain, None);
     }
 
     fn is_full(&self) -> bool {

@@ -6,13 +6,14 @@ use kafkascope_protocol::dissect::{
 use kafkascope_protocol::protocol::{Field, FieldRole, Meaning, Plan};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, ScopeId, Selection};
 
+use super::comparison::name_of;
 use super::cursor::Cursor;
 use super::elements::{Elements, Kind};
 use super::field::Getter;
 use super::meanings::Meanings;
 use super::role::{BatchRole, Candidate, Reading, Role, Topic, topic_in};
 use super::topic::Topics;
-use super::{Condition, ConditionSet};
+use super::{Condition, ConditionSet, Operand};
 use crate::filter;
 
 /// The fields of a message version that conditions refer to.
@@ -33,6 +34,14 @@ pub(super) struct Target {
     role: Role,
     /// Set if the value may say which topic or partition its struct is about.
     meaning: Option<Meaning>,
+    /// The field is an array of values. These have another target, and its length isn't compared.
+    is_only_for_null: bool,
+}
+
+impl Target {
+    fn new(condition: u8, role: Role, meaning: Option<Meaning>) -> Self {
+        Self { condition, role, meaning, is_only_for_null: false }
+    }
 }
 
 impl<'p> Program<'p> {
@@ -43,16 +52,22 @@ impl<'p> Program<'p> {
         let (mut selection, mut selected) = (Selection::new(plan), ConditionSet::EMPTY);
         FieldPath::for_each(plan, |path, field, ty| {
             for (number, condition) in (0..).zip(conditions) {
-                let role = condition.field.role_of(&Candidate { plan, field, ty, keys: &path.keys });
-                let target = role.map(|role| Target { condition: number, role, meaning: field.meaning });
-                if target.and_then(|target| selection.select(ScopeId::TOP, path, target)).is_some() {
+                let Some(role) = condition.field.role_of(&Candidate { plan, field, ty, keys: &path.keys }) else {
+                    continue;
+                };
+                let target = Target::new(number, role, field.meaning);
+                if selection.select(ScopeId::TOP, path, target).is_some() {
                     selected.insert(number);
+                }
+                if path.elements && condition.accepts(Operand::Null) {
+                    let array = FieldPath { elements: false, ..path.clone() };
+                    selection.select(ScopeId::TOP, &array, Target { is_only_for_null: true, ..target });
                 }
             }
         });
         for (number, condition) in (0..).zip(conditions) {
             if matches!(condition.field.getter(), Getter::ErrorCodes)
-                && selection.select_errors(Target { condition: number, role: Role::Error, meaning: None })
+                && selection.select_errors(Target::new(number, Role::Error, None))
             {
                 selected.insert(number);
             }
@@ -66,8 +81,7 @@ impl<'p> Program<'p> {
                     meaning => matches!(meaning, Some(Meaning::Topic | Meaning::TopicId)),
                 };
                 if is_needed && !path.elements {
-                    let target = Target { condition: 0, role: Role::Place, meaning: field.meaning };
-                    selection.select(ScopeId::TOP, path, target);
+                    selection.select(ScopeId::TOP, path, Target::new(0, Role::Place, field.meaning));
                 }
             });
         }
@@ -225,32 +239,46 @@ impl<'m, 'p> Evaluation<'m, 'p> {
 
     /// Evaluates a condition on a field that the filter names by its path.
     pub(super) fn note_any(&mut self, number: u8, member: Member<'_>, value: Value<'_>) {
-        let (decoding, topics) = (self.decoding, self.topics.names);
-        let is_null =
-            matches!(value, Value::String(None) | Value::Bytes(None) | Value::Records(None) | Value::NullStruct);
-        let wants_null = || self.conditions.get(usize::from(number)).is_some_and(Condition::accepts_null);
-        self.note(number, !is_null || wants_null(), |condition| match value {
-            Value::Bool(flag) => {
-                condition.accepts_number(flag.into()) || condition.accepts_name(if flag { "true" } else { "false" })
+        let enumerations = self.decoding.catalog.enumerations();
+        match value {
+            Value::Bool(flag) => self.note_operand(number, Operand::Code(name_of(flag), flag.into())),
+            Value::Int(value) => {
+                let code = member.enumeration().and_then(|id| enumerations.get(id)?.code(value));
+                self.note_operand(
+                    number,
+                    code.map_or(Operand::Integer(value), |code| Operand::Code(&code.name, value)),
+                );
             }
-            Value::Int(number) => {
-                let enumerations = decoding.catalog.enumerations();
-                let names = member.enumeration().and_then(|id| enumerations.get(id));
-                let name = names.and_then(|names| names.code(number));
-                condition.accepts_number(number) || name.is_some_and(|name| condition.accepts_name(&name.name))
+            Value::Uint(value) => {
+                self.note_operand(number, Operand::Digits(itoa::Buffer::new().format(value).as_bytes()));
             }
-            Value::Uint(number) => condition.accepts_number(i64::try_from(number).unwrap_or(i64::MAX)),
-            Value::Float(number) => condition.accepts_float(number),
+            Value::Float(value) => self.note_operand(number, Operand::Double(value)),
             Value::Uuid(id) => {
-                condition.accepts_text(uuid_text(id).as_bytes())
-                    || member.field().is_some_and(|field| field.topic.is_some())
-                        && topics.name(id).is_some_and(|name| condition.accepts_text(name.as_bytes()))
+                self.note_operand(number, Operand::Text(uuid_text(id).as_bytes()));
+                if member.field().is_some_and(|field| field.topic.is_some())
+                    && self.open().contains(number)
+                    && let Some(name) = self.topics.names.name(id)
+                {
+                    self.note_operand(number, Operand::Text(name.as_bytes()));
+                }
             }
-            Value::String(Some(text)) | Value::Bytes(Some(text)) => condition.accepts_text(text),
+            Value::String(Some(text)) | Value::Bytes(Some(text)) => self.note_operand(number, Operand::Text(text)),
             // Otherwise, secrets could be guessed with filters. Undecoded records may contain some.
-            Value::Withheld(_) | Value::Records(Some(_)) => condition.operator == filter::Operator::Exists,
-            Value::String(None) | Value::Bytes(None) | Value::Records(None) | Value::NullStruct => true,
-        });
+            Value::Withheld(_) | Value::Records(Some(_)) => {
+                self.note(number, true, |condition| condition.operator == filter::Operator::Exists);
+            }
+            Value::String(None) | Value::Bytes(None) | Value::Records(None) | Value::NullStruct => {
+                self.note_operand(number, Operand::Null);
+            }
+        }
+    }
+
+    /// Evaluates a condition on a value. A field that is null counts as absent, unless the condition asks for that.
+    pub(super) fn note_operand(&mut self, number: u8, operand: Operand<'_>) {
+        let accepts = |condition: &Condition| condition.accepts(operand);
+        let is_absent =
+            matches!(operand, Operand::Null) && !self.conditions.get(usize::from(number)).is_some_and(accepts);
+        self.note(number, !is_absent, accepts);
     }
 
     /// If [`Evaluation::meanings`] are wanted, adds the field at the cursor if it has just met a condition.
@@ -304,7 +332,10 @@ impl<'m, 'p> Evaluation<'m, 'p> {
 
     fn note_offsets(&mut self, number: u8, first: i64, last: i64) {
         if !self.placed.contains(number) {
-            return self.note(number, true, |condition| condition.accepts_range(first, last));
+            return self.note(number, true, |condition| {
+                let inside = condition.numbers().filter(|named| (first..=last).contains(named));
+                [first, last].into_iter().chain(inside).any(|offset| condition.accepts_number(offset))
+            });
         }
         // One offset has to meet all conditions. Their results only change next to the numbers that they name.
         let on_offsets = self.conditions.iter().filter(|condition| condition.field == filter::Field::Offset);
@@ -402,13 +433,14 @@ fn has_each_offset(records: &[u8]) -> bool {
 
 impl<'p> FieldConsumer<'p, Target> for Evaluation<'_, 'p> {
     fn field(&mut self, target: &Target, member: Member<'p>, value: FieldValue<'_>, _: Span) {
-        let Target { condition: number, role, meaning } = *target;
+        let Target { condition: number, role, meaning, is_only_for_null } = *target;
         if !self.open().contains(number) && role != Role::Place {
             return;
         }
         let value = match value {
             FieldValue::Value(value) => value,
             FieldValue::Array(None) if role == Role::Any => Value::NullStruct,
+            FieldValue::Array(_) if is_only_for_null => return,
             FieldValue::Array(count) => {
                 let count = i64::from(count.unwrap_or(0));
                 self.note(number, role == Role::Any, |condition| condition.accepts_count(count));

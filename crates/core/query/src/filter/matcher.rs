@@ -18,8 +18,8 @@ use super::record_reader::{self, Decoding};
 use super::topic::Topics;
 use super::wireshark::bytes;
 use super::{
-    Condition, ConditionSet, Conditions, Elements, Field, Filter, Inherited, Known, Operator, RowBits, RowFilter,
-    Source, Tree, Unsearched,
+    Condition, ConditionSet, Conditions, Elements, Field, Filter, Inherited, Known, Operand, Operator, RowBits,
+    RowFilter, Source, Tree, Unsearched,
 };
 use crate::exchange::has_acks_0;
 use crate::row::RowBuilder;
@@ -242,10 +242,10 @@ impl<'p> Matcher<'p> {
                 get(message).is_some_and(|number| condition.accepts_number(number))
             }
             EnvelopeGetter::Text(get) => get(message).is_some_and(|text| condition.accepts_text(&text)),
-            EnvelopeGetter::Time(get) => condition.accepts_time(get(message), &self.filter.zone),
-            EnvelopeGetter::Address(get) => condition.accepts_address(get(&Ends::of(message))),
+            EnvelopeGetter::Time(get) => condition.accepts(Operand::CaptureTime(get(message), &self.filter.zone)),
+            EnvelopeGetter::Address(get) => condition.accepts(Operand::Address(get(&Ends::of(message)))),
             EnvelopeGetter::BothAddresses => {
-                condition.accepts_address(message.client) || condition.accepts_address(message.broker)
+                [message.client, message.broker].into_iter().any(|end| condition.accepts(Operand::Address(end)))
             }
             EnvelopeGetter::ConnectionNumber => {
                 i64::try_from(message.connection.0).is_ok_and(|number| condition.accepts_number(number))
@@ -253,10 +253,13 @@ impl<'p> Matcher<'p> {
             EnvelopeGetter::Packets => {
                 message.packets.iter().any(|packet| condition.accepts_number(packet.cast_signed()))
             }
-            EnvelopeGetter::ClientId => message.client_id().is_some_and(|id| {
-                let name = id.name(self.decoding.show_secrets);
-                !name.is_empty() && condition.accepts_text(name)
-            }),
+            EnvelopeGetter::ClientId => match message.client_id() {
+                Some(id) => {
+                    let name = id.name(self.decoding.show_secrets);
+                    !name.is_empty() && condition.accepts_text(name)
+                }
+                None => condition.accepts(Operand::Null),
+            },
         }
     }
 

@@ -6,7 +6,7 @@ use kafkascope_base::time::Time;
 
 use super::field::wireshark::{End, Kind};
 use super::field::{Ends, EnvelopeGetter, Getter, WiresharkField};
-use super::{Condition, Conditions, Field, Filter, Operator, Value};
+use super::{Condition, Conditions, Field, Filter, Operand, Operator, Value};
 
 /// What is known of a TCP stream.
 pub struct StreamFacts<'a> {
@@ -34,7 +34,9 @@ impl Filter {
 
     /// Evaluates the conditions on the time of a packet.
     pub fn time_conditions(&self, time: Time) -> Conditions {
-        let met = self.select(|condition| condition.field == Field::Time && condition.accepts_time(time, &self.zone));
+        let met = self.select(|condition| {
+            condition.field == Field::Time && condition.accepts(Operand::CaptureTime(time, &self.zone))
+        });
         Conditions { evaluated: self.conditions_on(&Field::Time), met }
     }
 }
@@ -47,8 +49,10 @@ fn is_met(condition: &Condition, facts: &StreamFacts<'_>, ends: [SocketAddr; 2])
     let Getter::Envelope(getter) = condition.field.getter() else { return None };
     let StreamFacts { client, broker, connection, .. } = *facts;
     match getter {
-        EnvelopeGetter::Address(get) => Some(condition.accepts_address(get(&Ends { client, broker }))),
-        EnvelopeGetter::BothAddresses => Some(condition.accepts_address(client) || condition.accepts_address(broker)),
+        EnvelopeGetter::Address(get) => Some(condition.accepts(Operand::Address(get(&Ends { client, broker })))),
+        EnvelopeGetter::BothAddresses => {
+            Some([client, broker].into_iter().any(|end| condition.accepts(Operand::Address(end))))
+        }
         EnvelopeGetter::ConnectionNumber => {
             Some(connection.is_some_and(|number| condition.accepts_number(number.cast_signed())))
         }
@@ -70,8 +74,7 @@ fn is_met_in_wireshark(
     [sender, receiver]: [SocketAddr; 2],
 ) -> Option<bool> {
     let asks_presence = condition.operator == Operator::Exists;
-    let accepts =
-        |address: SocketAddr| condition.accepts_address(address) || condition.accepts_number(address.port().into());
+    let accepts = |address: SocketAddr| condition.accepts(Operand::Address(address));
     match field.kind {
         Kind::Packet => has_listed_packet(condition, facts),
         Kind::Stream => Some(condition.accepts_number(facts.stream.into())),

@@ -30,7 +30,7 @@ use super::columns::FIELD_OF_COLUMNS;
 use super::field::wireshark::{self, Kind};
 use super::field::{self, Field, FieldType, WiresharkField, paths};
 use super::key::KeyMeaning;
-use super::value::{Names, Pattern, Value, convert};
+use super::value::{NULL, Names, Pattern, Value, convert};
 use super::wireshark::hints;
 use super::words::{self, After, is_lookalike};
 use super::{
@@ -262,6 +262,7 @@ pub fn literal(text: &str) -> String {
         && !text.starts_with('~')
         && !text.contains('\\')
         && !text.contains("..")
+        && text != NULL
     {
         text.to_owned()
     } else {
@@ -535,7 +536,7 @@ impl<'t> Parser<'t> {
         self.after = if operator.is_ordering() { After::Other } else { After::Value(name) };
         if is_set && self.accept(&Token::OpenSet) {
             loop {
-                match self.range(name, ty)? {
+                match self.range(name, &field, ty)? {
                     Some(range) => values.push(range),
                     None => values.extend(self.value(name, &field, ty, operator)?),
                 }

@@ -272,13 +272,24 @@ impl<'p> Reader<'_, '_, 'p> {
 
     #[inline]
     fn end_record(&mut self) {
-        self.batch.records += 1;
         let searchable = || text::searchable(self.options.catalog, self.history, &self.batch, &self.record);
         let words = self.selection.filter.map_or(ConditionSet::EMPTY, |filter| filter.words_in(searchable));
-        if self.selection.accepts(&self.batch, self.record.offset, words, self.selection.outside_of_record) {
-            self.selection.has_selected = true;
-            (self.found)(Found::Record(&self.batch, &self.record, &self.tallies));
+        if self.selects(words) {
+            self.pass_on_record();
         }
+    }
+
+    /// Counts the current record, and decides on it. `words` are the conditions on text that it meets.
+    #[inline]
+    fn selects(&mut self, words: ConditionSet) -> bool {
+        self.batch.records += 1;
+        self.selection.accepts(&self.batch, self.record.offset, words, self.selection.outside_of_record)
+    }
+
+    #[inline]
+    fn pass_on_record(&mut self) {
+        self.selection.has_selected = true;
+        (self.found)(Found::Record(&self.batch, &self.record, &self.tallies));
     }
 
     /// Key or value of a record or header.
@@ -415,8 +426,7 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
     }
 
     fn takes_plain_records(&self) -> bool {
-        // Filters on contents need each field.
-        self.selection.contents.is_none()
+        self.selection.contents.as_ref().is_none_or(Visitor::takes_plain_records)
     }
 
     fn plain_record(&mut self, record: &PlainRecord<'_>) {
@@ -424,8 +434,18 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
     }
 
     #[inline]
-    fn schema_record(&mut self, record: &PlainRecord<'_>, [key, value]: &[Option<SchemaValue<'_, 'p>>; 2]) {
+    fn schema_record(&mut self, record: &PlainRecord<'_>, parts: &[Option<SchemaValue<'_, 'p>>; 2]) {
         self.start_record(record.offset, record.timestamp);
+        if let Some(contents) = &mut self.selection.contents {
+            self.selection.outside_of_record = *contents.met();
+            contents.schema_record(record, parts);
+        }
+        // Unless words are searched for in its text, a record is only copied and decoded if it is selected.
+        let is_decided = !self.selection.filter.is_some_and(|filter| filter.searches_records());
+        if is_decided && !self.selects(ConditionSet::EMPTY) {
+            return;
+        }
+        let [key, value] = parts;
         self.record.key.set(record.key);
         self.record.value.set(record.value);
         let header = |(key, value)| Header { key: String::from_utf8_lossy(key).into(), value: Contents::new(value) };
@@ -437,7 +457,7 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
                 None => self.guess_schema(|_| Some(part), bytes),
             }
         }
-        self.end_record();
+        if is_decided { self.pass_on_record() } else { self.end_record() }
     }
 
     fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {

@@ -81,7 +81,7 @@ mod tests {
 
     use super::*;
     use crate::filter::time::tests::time;
-    use crate::filter::{ConditionSet, Conditions};
+    use crate::filter::{ConditionSet, Conditions, Operand};
     use crate::zone::Zone;
 
     /// The hours that a filter selects in a capture with a message at each of these hours after a midnight.
@@ -89,7 +89,7 @@ mod tests {
         let (zone, at) = (Zone::utc(), |hour: i64| time("2026-11-29T00:00:00Z").after(hour * DAY / 24));
         let mut filter = Filter::parse(text, &Catalog::builtin(), &zone).unwrap();
         filter.resolve_times(at(*hours.start()), &|time| (!is_live).then_some(at(*hours.end()) >= time));
-        let met = |hour| filter.select(|condition| condition.accepts_time(at(hour), &zone));
+        let met = |hour| filter.select(|condition| condition.accepts(Operand::CaptureTime(at(hour), &zone)));
         hours
             .filter(|hour| filter.evaluate(Conditions { evaluated: ConditionSet::ALL, met: met(*hour) }).unwrap())
             .collect()

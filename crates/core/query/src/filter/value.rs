@@ -10,6 +10,7 @@ use kafkascope_protocol::protocol::Catalog;
 use regex::bytes::{Regex, RegexBuilder};
 
 use super::Operator;
+use super::comparison::Literal;
 use super::field::{FieldType, SASL_TOKEN, UNKNOWN};
 use super::time::TimeRange;
 use crate::zone::Zone;
@@ -28,6 +29,8 @@ pub enum Value {
     Address(AddressRange),
     /// For fields whose type depends on the message: the value as text, and as a number if it is one.
     Any(Pattern, Option<i64>),
+    /// `null` without quotes.
+    Null,
 }
 
 /// What a text is compared with.
@@ -47,6 +50,9 @@ pub struct AddressRange {
 
 /// What `*` stands for. Keys and values needn't be UTF-8.
 pub(super) const ANY_BYTES: &str = "(?s-u:.)*";
+
+/// Without quotes, this word is no text.
+pub(super) const NULL: &str = "null";
 
 /// Maximum size of a compiled regular expression, in bytes.
 const MAX_REGEX: usize = 1 << 20;
@@ -113,7 +119,9 @@ impl Pattern {
         let source = match operator {
             Operator::Matches => text.to_owned(),
             Operator::Contains => regex::escape(text),
-            _ if !text.contains('*') && !ignores_case => return Ok(Self::Exact(text.as_bytes().into())),
+            _ if (!text.contains('*') || operator.is_ordering()) && !ignores_case => {
+                return Ok(Self::Exact(text.as_bytes().into()));
+            }
             _ => format!("^{}$", text.split('*').map(regex::escape).collect::<Vec<_>>().join(ANY_BYTES)),
         };
         let source = if ignores_case { format!("(?i){source}") } else { source };
@@ -164,8 +172,12 @@ pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Name
             let id = parse_id(text).filter(|_| operator == Operator::Equal).map(Value::TopicId);
             Ok([Value::Text(Pattern::parse(text, operator, false)?)].into_iter().chain(id).collect())
         }
-        FieldType::Any | FieldType::Integer if operator.is_ordering() && integer(text).is_none() => {
+        FieldType::Any | FieldType::Integer if operator.is_ordering() && !is_number(text) => {
             Err("expected a number".to_owned())
+        }
+        FieldType::Datum if operator.is_ordering() && text == NULL => Err("null has no order; use = or !=".to_owned()),
+        FieldType::Any | FieldType::Integer | FieldType::Datum if operator == Operator::Equal && text == NULL => {
+            Ok(vec![Value::Null])
         }
         // The parser asks the schemas what else the field can hold.
         FieldType::Any | FieldType::Integer | FieldType::Datum => {
@@ -264,6 +276,10 @@ fn codes<'n>(
         return Err(if is_short { format!("expected {}", names.join(", ")) } else { format!("unknown {what}{hint}") });
     }
     Ok(matching)
+}
+
+fn is_number(text: &str) -> bool {
+    Literal::new(text.as_bytes(), integer(text)).is_number()
 }
 
 /// Parses a decimal or hexadecimal number.

@@ -11,7 +11,7 @@ use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::conversation::Message;
 
 use super::field::wireshark::{End, Kind};
-use super::{Condition, EnvelopeGetter, Field, FieldType, Getter, Operator, WiresharkField};
+use super::{Condition, EnvelopeGetter, Field, FieldType, Getter, Operand, Operator, WiresharkField};
 
 impl WiresharkField {
     pub(super) fn allows(&self, operator: Operator) -> bool {
@@ -60,9 +60,9 @@ impl WiresharkField {
             },
             Kind::Ipv4(_) if asks_presence => message.broker.is_ipv4(),
             Kind::Ipv6(_) if asks_presence => message.broker.is_ipv6(),
-            Kind::Ipv4(end) | Kind::Ipv6(end) | Kind::Port(end) => end
-                .of(message)
-                .any(|address| condition.accepts_address(address) || condition.accepts_number(address.port().into())),
+            Kind::Ipv4(end) | Kind::Ipv6(end) | Kind::Port(end) => {
+                end.of(message).any(|address| condition.accepts(Operand::Address(address)))
+            }
             Kind::Stream => message
                 .names
                 .streams()

@@ -7,7 +7,7 @@ use kafkascope_protocol::select::FieldPath;
 
 use super::FieldType;
 use crate::filter::value::EXPECTED_TIMESTAMP;
-use crate::filter::{Operator, Pattern, record};
+use crate::filter::{Operator, Pattern, Value, record};
 
 fn is_message(schema: &Schema) -> bool {
     matches!(schema.kind, SchemaKind::Request | SchemaKind::Response)
@@ -104,35 +104,37 @@ impl Kind {
     }
 }
 
-/// Why no field with this path can ever meet a comparison with a value: its text, its pattern, and its number.
+/// Why no field with this path can ever meet a comparison with a value, which comes with its text.
 pub(in crate::filter) fn misfit(
     path: &FieldPath,
     operator: Operator,
-    (text, pattern, number): (&str, &Pattern, Option<i64>),
+    (text, value): (&str, &Value),
     catalog: &Catalog,
 ) -> Option<String> {
     let is_equality = operator == Operator::Equal;
-    if is_equality && number.is_some() {
-        return None;
-    }
     // Paths can continue in payloads, so only the last key is compared.
     let key = path.keys.last()?;
     let last = FieldPath { keys: vec![key.clone()], ..FieldPath::default() };
     let any = |is_suitable: &dyn Fn(&SchemaField) -> bool| {
         catalog.schemas().any(|schema| has_path(schema, &last, is_suitable))
     };
-    let has_code = |field: &SchemaField| {
+    let has_code = |field: &SchemaField, pattern: &Pattern| {
         let mut codes = catalog.enumerations().of_name(&field.name).flat_map(|enumeration| &enumeration.codes);
         codes.any(|code| code.name.eq_ignore_ascii_case(text) || pattern.matches(code.name.as_bytes()))
     };
-    let fits = |field: &SchemaField| match Kind::of(&field.ty) {
-        kind if operator.is_ordering() => !matches!(kind, Kind::Text | Kind::Struct),
-        _ if is_equality && text == "null" && !field.nullable.is_empty() => true,
-        Kind::Text => true,
-        Kind::Integer => has_code(field),
-        Kind::Float => !is_equality || text.parse::<f64>().is_ok(),
-        Kind::Flag => is_equality && ["true", "false"].iter().any(|flag| flag.eq_ignore_ascii_case(text)),
-        Kind::Struct => false,
+    let fits = |field: &SchemaField| match (Kind::of(&field.ty), value) {
+        (kind, _) if operator.is_ordering() => !matches!(kind, Kind::Text | Kind::Struct),
+        // A malformed message may have null for any text.
+        (kind, Value::Null) => kind == Kind::Text || !field.nullable.is_empty(),
+        (Kind::Text, _) => true,
+        (Kind::Struct, _) => false,
+        (Kind::Integer, Value::Any(pattern, number)) => is_equality && number.is_some() || has_code(field, pattern),
+        (Kind::Float, Value::Any(_, number)) => !is_equality || number.is_some() || text.parse::<f64>().is_ok(),
+        (Kind::Flag, Value::Any(..)) => {
+            is_equality && ["true", "false", "1", "0"].iter().any(|flag| flag.eq_ignore_ascii_case(text))
+        }
+        (Kind::Flag, Value::Range(low, high)) => *low <= 1 && *high >= 0,
+        (Kind::Integer | Kind::Float | Kind::Flag, _) => true,
     };
     if any(&fits) {
         return None;

@@ -36,6 +36,10 @@ impl<'t> Parser<'t> {
             ("tombstone", "true" | "false") if is_equality && self.column(name).is_none() => {
                 (self.equality("records.value", "null", &place)?, is_negated != (value == "false"))
             }
+            // The count has the same name as the field of the protocol, which can be null.
+            ("records", "null") if is_equality && self.column(name).is_none() => {
+                return self.comparison("body.records", place, comparison);
+            }
             (_, "null") if is_equality && let Some(field) = self.numeric_field(name) => {
                 let has_value = Condition { field, operator: Operator::Exists, values: Vec::new() };
                 (self.condition_on(name, has_value, place)?, !is_negated)

@@ -4,13 +4,13 @@ use kafkascope_base::quantity::{DURATIONS, SIZES};
 
 use super::{Parser, Token};
 use crate::filter::field::{paths, wireshark};
-use crate::filter::value::convert;
+use crate::filter::value::{NULL, convert};
 use crate::filter::words::After;
 use crate::filter::{Field, FieldType, FilterError, Operator, Pattern, Value, printed};
 
 impl Parser<'_> {
     /// `1..5` or `1 .. 5` in a set, if that is next. In a text, dots are just characters.
-    pub(super) fn range(&mut self, name: &str, ty: FieldType) -> Result<Option<Value>, FilterError> {
+    pub(super) fn range(&mut self, name: &str, field: &Field, ty: FieldType) -> Result<Option<Value>, FilterError> {
         let (first, last, tokens) = match self.tokens.get(self.next..).unwrap_or_default() {
             _ if matches!(ty, FieldType::Text | FieldType::Topic) => {
                 return Ok(None);
@@ -38,8 +38,21 @@ impl Parser<'_> {
             _ => None,
         };
         let range = range.ok_or_else(|| self.error("expected a rising range such as 1..5".to_owned()))?;
+        if let Some(problem) = self.misfit(field, ty, Operator::Equal, (first, &range)) {
+            return Err(self.error(problem));
+        }
         self.next += tokens;
         Ok(Some(range))
+    }
+
+    /// Why a field of the protocol can never meet a comparison with a value, which comes with its text.
+    fn misfit(&self, field: &Field, ty: FieldType, operator: Operator, value: (&str, &Value)) -> Option<String> {
+        match field {
+            Field::Path(path) if matches!(ty, FieldType::Any | FieldType::Integer | FieldType::Timestamp) => {
+                paths::misfit(path, operator, value, self.names.catalog)
+            }
+            _ => None,
+        }
     }
 
     fn convert(
@@ -116,10 +129,20 @@ impl Parser<'_> {
         {
             return Err(self.error("expected a single number without a unit".to_owned()));
         }
-        let mut values = self.convert(name, ty, operator, &literal, quoted.as_deref());
-        if let (Field::Path(path), Ok([Value::Any(pattern, number)])) = (field, values.as_deref())
-            && ty != FieldType::Datum
-            && let Some(problem) = paths::misfit(path, operator, (&literal, pattern, *number), self.names.catalog)
+        let is_word = matches!(self.tokens.get(first_token), Some((Token::Word(_), _)));
+        let mut values = match self.convert(name, ty, operator, &literal, quoted.as_deref()) {
+            // `records` prints a tombstone as null, and this text in quotes.
+            Ok(values) if matches!(*values, [Value::Null]) && !is_word => {
+                Ok(vec![Value::Any(Pattern::Exact(NULL.as_bytes().into()), None)])
+            }
+            // This is the only text in a header that can be null.
+            Ok(_) if *field == Field::ClientId && operator == Operator::Equal && is_word && literal == NULL => {
+                Ok(vec![Value::Null])
+            }
+            values => values,
+        };
+        if let Ok([value]) = values.as_deref()
+            && let Some(problem) = self.misfit(field, ty, operator, (&literal, value))
         {
             values = Err(problem);
         }
@@ -141,11 +164,7 @@ impl Parser<'_> {
                     "{text} is compared as text; a range has numbers and braces, as in `partition in {{1..5}}`"
                 ));
             }
-            // `records` prints a tombstone as null, and this text in quotes.
-            if is_quoted && text == "null" && ty == FieldType::Datum {
-                *values = vec![Value::Text(Pattern::Exact(text.as_bytes().into()))];
-            }
-            if matches!(ty, FieldType::Any | FieldType::Datum) {
+            if matches!(ty, FieldType::Any | FieldType::Datum) && !matches!(**values, [Value::Null]) {
                 values.extend(printed::as_binary(&text).into_iter().map(Value::Text));
             }
         }
