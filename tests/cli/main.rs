@@ -46,6 +46,7 @@ mod explain;
 mod explain_alone;
 mod explain_damaged;
 mod explain_dumps;
+mod explain_hints;
 mod explain_partial;
 mod export_shapes;
 mod fields;

@@ -28,6 +28,11 @@ impl<'p> Truth<'p> {
     }
 
     /// The hint that identifies the sample, possibly by a neighbouring version.
+    fn version(self) -> i16 {
+        let (Self::Message(_, _, plan) | Self::Payload(plan)) = self;
+        plan.version
+    }
+
     fn hint(self, off: i16) -> Hint {
         match self {
             Self::Message(_, Side::Request, _) => Hint::Request,
@@ -110,7 +115,9 @@ fn answers_are_right_or_marked_as_guesses() {
         let Ok(answers) = explain(&catalog, &bytes, &hint) else { continue };
         let answer = answers.showing_secrets(true).next().unwrap();
         assert!(answer.candidates.len() <= 5);
-        let is_right = truth.is_answer(&catalog, &bytes, &answer);
+        let is_shown = truth.is_answer(&catalog, &bytes, &answer);
+        let is_in_note = answer.remarks.iter().any(|remark| named_versions(remark).contains(&truth.version()));
+        let is_right = is_shown || is_in_note;
         let (kind, least) = match truth {
             Truth::Message(_, Side::Request, _) => ("request", least[0]),
             Truth::Message(_, Side::Response, _) => ("response", least[1]),
@@ -130,6 +137,15 @@ fn answers_are_right_or_marked_as_guesses() {
     for ((situation, kind, least), [samples, right]) in counts {
         println!("{situation} {kind}: {right} of {samples}");
         assert!(right * 100 >= samples * least, "{situation} {kind}: {right} of {samples}");
+    }
+}
+
+/// The versions that a note names as those that would fit.
+fn named_versions(remark: &str) -> Vec<i16> {
+    let Some((_, list)) = remark.split_once("would fit exactly as version ") else { return Vec::new() };
+    match list.split_once(" to ") {
+        Some((first, last)) => (first.parse().unwrap()..=last.parse().unwrap()).collect(),
+        None => list.split(" or ").map(|version| version.parse().unwrap()).collect(),
     }
 }
 

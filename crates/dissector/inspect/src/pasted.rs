@@ -27,15 +27,14 @@ use kafkascope_paste::notation::{
 };
 use kafkascope_pipeline::MessageInput;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Excerpt, KnownSecrets, LayoutMatch, Marks, NodeKind, ResponseLayouts, Scope, TopicNames, Tree,
-    dissect_records, resembles_response_with_secret,
+    DecodeOptions, Excerpt, KnownSecrets, LayoutMatch, Marks, ResponseLayouts, TopicNames,
+    resembles_response_with_secret,
 };
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_query::log_messages;
 use kafkascope_render::tree_formatter::ECHO_NOTE;
 use kafkascope_traffic::capture::{CaptureError, Captures, Reread};
 use kafkascope_traffic::decisions::DecisionLog;
-use kafkascope_traffic::other_protocols::{OtherProtocol, identify_protocol};
 
 use self::conversation::Conversation;
 pub use self::conversation::NOWHERE;
@@ -404,7 +403,7 @@ impl<'a, 'p> Finder<'a, 'p> {
         // A guess is less likely than a value that the user has schemas for, but the header of a request isn't.
         let is_open = |explained: &Explained<'_>| {
             let is_guess = explained.guessed && !explained.has_sound_header(catalog, segment.bytes);
-            is_guess || matches!(explained.finding, Finding::Unknown)
+            is_guess || matches!(explained.finding, Finding::Records | Finding::Unknown)
         };
         let may_be_value = *hint == Hint::None && is_whole_dump && findings.peek().is_none_or(is_open);
         // A format such as `hex` fits any bytes, and nothing in a value is withheld.
@@ -414,12 +413,6 @@ impl<'a, 'p> Finder<'a, 'p> {
         {
             return self.add_value(segment);
         }
-        if may_be_value && self.are_batches(segment.bytes, findings.peek()) {
-            let remarks = vec!["read as record batches, because the bytes start like one".to_owned()];
-            let reason = "the bytes start like a batch, and no message is more likely".to_owned();
-            let batches = Explained { reason, ..Explained::whole(segment.bytes, Finding::Records, remarks) };
-            return self.add_identified(segment, batches, true);
-        }
         if let Some(Paired { call: (key, _), .. }) = segment.paired {
             let name = catalog.api(key).map_or("", |api| &api.name);
             let text = format!("{}decoded as the response to the {name} request before it", segment.name);
@@ -427,20 +420,6 @@ impl<'a, 'p> Finder<'a, 'p> {
         }
         let is_only_item = is_whole_dump && findings.peek().is_some_and(|first| first.end == segment.bytes.len());
         findings.try_for_each(|explained| self.add_identified(segment, explained, is_only_item))
-    }
-
-    /// Whether bytes start like a record batch. Only flawless batches are likelier than a guessed message.
-    fn are_batches(&self, bytes: &[u8], first_message: Option<&Explained<'p>>) -> bool {
-        if !matches!(identify_protocol(bytes), Some(OtherProtocol::RecordBatch(_))) {
-            return false;
-        }
-        if first_message.is_none_or(|explained| matches!(explained.finding, Finding::Unknown)) {
-            return true;
-        }
-        let mut tree = Tree::with_options(self.decoding.impatient());
-        dissect_records(bytes, &mut tree);
-        let has_batch = tree.nodes().iter().any(|node| matches!(node.kind, NodeKind::Scope(Scope::Batch(..))));
-        has_batch && tree.faults().iter().all(|fault| fault.kind.is_limit())
     }
 
     /// Adds batches whose start had to be made up.

@@ -9,6 +9,7 @@ mod bodies;
 mod candidates;
 mod conclusion;
 mod frames;
+mod group_payloads;
 mod header;
 mod payload_hint;
 mod ranking;
@@ -30,7 +31,7 @@ use self::conclusion::conclude;
 use self::frames::request_head;
 pub use self::frames::{CutFrame, Frames};
 use self::payload_hint::hinted_plan;
-use self::ranking::{Kind, Ranked, rank, rank_candidates};
+use self::ranking::{Kind, Ranked, rank, rank_candidates, with_asked_version_first};
 use self::readings::{Form, Framing, Reading, framings, payloads_as, responses};
 pub use self::remarks::Candidate;
 use self::secrets::Policy;
@@ -171,7 +172,7 @@ pub fn explain<'p, 'b>(catalog: &'p Catalog, bytes: &'b [u8], hint: &'b Hint) ->
                 }
                 plan => {
                     let readings = payloads_as(catalog, bytes, plan, version.is_some());
-                    conclude(catalog, bytes, hint, &rank(catalog, bytes, readings))
+                    conclude(catalog, bytes, hint, &with_asked_version_first(rank(catalog, bytes, readings)))
                 }
             },
         });
@@ -306,7 +307,7 @@ impl<'p> Messages<'p, '_> {
         let explained = identify(&self.responses, bytes, hint, &framings, self.show_secrets);
         match explained.finding {
             Finding::Payload(plan) if !plan.has_secrets() => unknown(),
-            Finding::Unknown => unknown(),
+            Finding::Records | Finding::Unknown => unknown(),
             _ => explained,
         }
     }
@@ -337,7 +338,9 @@ fn identify<'p>(
     {
         chosen.stated = Some(stated.layout);
     }
-    Policy { layouts, bytes, hint, framings, winner, show_secrets }.apply(chosen)
+    let mut explained = Policy { layouts, bytes, hint, framings, winner, show_secrets }.apply(chosen);
+    group_payloads::assume_consumers(layouts.catalog(), bytes, &mut explained);
+    explained
 }
 
 /// Identifies what follows the headers of a captured packet.

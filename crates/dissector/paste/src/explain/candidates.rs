@@ -112,5 +112,6 @@ fn other_data<'p>(bytes: &[u8]) -> Option<Reading<'p>> {
         _ => true,
     };
     let form = Form::Misread(protocol);
-    is_other_data.then_some(Reading { start: 0, form, finding: Finding::Unknown, prior: 0, basis: Basis::Signature })
+    let finding = if matches!(protocol, OtherProtocol::RecordBatch(_)) { Finding::Records } else { Finding::Unknown };
+    is_other_data.then_some(Reading { start: 0, form, finding, prior: 0, basis: Basis::Signature })
 }

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use kafkascope_protocol::dissect::{MIN_RESPONSE_WITH_SECRET, MessageLayout};
-use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, SchemaKind, Side};
 
 use super::ranking::{Certainty, Decision, Ranked};
 use super::readings::{Basis, Form};
@@ -18,6 +18,9 @@ pub(super) fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, rank
         return Explained::whole(bytes, Finding::Unknown, remarks::unknown(bytes).into_iter().collect());
     };
     let (reading, _) = decision.winner;
+    if matches!(reading.finding, Finding::Records) {
+        return batches(catalog, bytes, hint, &decision);
+    }
     if let (Basis::Signature, Form::Misread(protocol)) = (reading.basis, reading.form) {
         return Explained::whole(bytes, Finding::Unknown, vec![format!("this looks like {protocol}")]);
     }
@@ -27,7 +30,8 @@ pub(super) fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, rank
     let guessed = decision.certainty != Certainty::Sure;
     let finding = if guessed { guessed_finding(catalog, bytes, hint, &decision, ranked) } else { reading.finding };
     let candidates = if guessed { list(catalog, likely(&decision)) } else { Vec::new() };
-    let mut remarks = remarks::remarks(catalog, bytes, hint, decision.winner);
+    let mut remarks = remarks::remarks(catalog, bytes, decision.winner);
+    remarks.extend(remarks::other_versions(decision.winner, ranked));
     if decision.is_size_unclear && *hint != Hint::None {
         remarks.push("without the end, it is uncertain whether the first four bytes are a size".to_owned());
     }
@@ -39,7 +43,41 @@ pub(super) fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, rank
         remarks.extend(remarks::missing_size(bytes, decision.winner));
     }
     let reason = reason::of_winner(catalog, hint, ranked);
-    Explained { start: reading.start, end: bytes.len(), finding, guessed, candidates, remarks, stated: None, reason }
+    let stated = faulty_body(catalog, decision.winner);
+    Explained { start: reading.start, end: bytes.len(), finding, guessed, candidates, remarks, stated, reason }
+}
+
+/// Explains the bytes as record batches. That is only a guess if their start is unusual, or a message is about as likely.
+fn batches<'p>(catalog: &Catalog, bytes: &[u8], hint: &Hint, decision: &Decision<'_, 'p>) -> Explained<'p> {
+    let mut remarks = vec!["read as record batches, because the bytes start like one".to_owned()];
+    let (_, score) = decision.winner;
+    let guessed = score.is_odd || !decision.rivals.is_empty();
+    let candidates = if guessed { list(catalog, likely(decision)) } else { Vec::new() };
+    if guessed {
+        remarks.push(remarks::guess(&candidates, hint, false, decision.certainty));
+    }
+    let reason = "the bytes start like a batch, and no message is more likely".to_owned();
+    Explained { guessed, candidates, reason, ..Explained::whole(bytes, Finding::Records, remarks) }
+}
+
+/// The layout of a body without a header, if it doesn't fit the version that the user has named.
+fn faulty_body<'p>(catalog: &'p Catalog, (reading, score): &Ranked<'p>) -> Option<MessageLayout<'p>> {
+    if reading.basis != Basis::AskedVersion || reading.has_header() || score.is_exact {
+        return None;
+    }
+    let body = match reading.finding {
+        Finding::Message { fit, .. } => return Some(fit.layout),
+        Finding::Payload(plan) => plan,
+        Finding::Records | Finding::Response(_) | Finding::Unknown => return None,
+    };
+    let side = match body.kind {
+        SchemaKind::Request => Side::Request,
+        SchemaKind::Response => Side::Response,
+        _ => return None,
+    };
+    let mut layout = MessageLayout { body: Some(body), has_size: false, ..MessageLayout::unknown(side) };
+    layout.flag_possible_secrets(catalog, body.api_key.map(ApiKey));
+    Some(layout)
 }
 
 /// The winner with its secrets withheld, or only the header of a response if too many are close to it.

@@ -1,13 +1,14 @@
-//! Decides how far pasted bytes are consecutive frames.
+//! Finds how far pasted bytes are consecutive frames.
 //!
-//! Sizes that lead exactly to the end of the bytes prove themselves. Otherwise, the first one may be the correlation id of
-//! a response without a size, and any of them may be wrong. Then the contents of the frames have to confirm them.
+//! The first size may be the correlation id of a response without a size, which the ranking decides. Unless the sizes lead
+//! exactly to the end of the bytes, any of them may be wrong. Then the contents of the frames have to confirm them.
 
 use kafkascope_protocol::dissect::{NullVisitor, RequestHead, ResponseLayouts, Visitor, dissect, fit_request};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_protocol::wire;
 use kafkascope_protocol::wire::frame::api_and_version;
 
+use super::ranking::split;
 use super::readings::{Basis, Form, MAX_SIZE, framings, responses, responses_of};
 use super::{Hint, Ranked, rank};
 use crate::notation::frame_length;
@@ -45,13 +46,15 @@ impl Frames {
             _ => return Self::default(),
         };
         let end = bytes.len() - last.after.len();
-        if last.after.is_empty() {
-            return Self { end, cut: None };
-        }
         let judge = Judge { layouts, hint };
-        let is_confirmed = whole_frames(bytes).take(SAMPLE).any(|frame| judge.is_confirmed(frame));
-        if !is_confirmed || judge.is_one_response(bytes) {
+        let reaches_end = last.after.is_empty();
+        let is_confirmed = reaches_end || whole_frames(bytes).take(SAMPLE).any(|frame| judge.is_confirmed(frame));
+        let would_split = last.bytes.len() < bytes.len();
+        if !is_confirmed || would_split && judge.is_one_response(bytes, reaches_end) {
             return Self::default();
+        }
+        if reaches_end {
+            return Self { end, cut: None };
         }
         if !judge.is_followed_by_frame(last) {
             // Its size may be too small, so the rest stays with it.
@@ -112,18 +115,20 @@ impl<'p> Judge<'_, 'p> {
     }
 
     /// Whether all bytes are one response without a size, whose correlation id only looks like one.
-    fn is_one_response(&self, bytes: &[u8]) -> bool {
-        if whole_frames(bytes).take(SAMPLE).any(|frame| self.is_request(frame.bytes) || frame.is_followed_by_next_id())
-        {
+    fn is_one_response(&self, bytes: &[u8], reaches_end: bool) -> bool {
+        let wholes = self.exact_responses(bytes, Form::Unsized);
+        if wholes.is_empty() {
             return false;
         }
-        let first = whole_frames(bytes).next().map(|frame| frame.bytes).unwrap_or_default();
-        let names_in_first = self.exact_responses(first, Form::Complete).iter().map(|(_, score)| score.names).max();
-        let contradicts_hint = *self.hint != Hint::None && !self.is_response(first);
-        self.exact_responses(bytes, Form::Unsized).iter().any(|(reading, score)| {
-            let is_evident = contradicts_hint || score.names > names_in_first.unwrap_or(0);
-            is_evident && reading.basis != Basis::OtherVersion
-        })
+        let sample = || whole_frames(bytes).take(SAMPLE);
+        let first = sample().next().map(|frame| frame.bytes).unwrap_or_default();
+        let frames = split::Frames {
+            reach_end: reaches_end,
+            fit_hint: sample().all(|frame| self.is_response(frame.bytes)),
+            are_sequence: sample().any(|frame| self.is_request(frame.bytes) || frame.is_followed_by_next_id()),
+            names: self.exact_responses(first, Form::Complete).iter().map(|(_, score)| score.names).max().unwrap_or(0),
+        };
+        wholes.iter().any(|whole| split::outranks_frames(whole, &frames))
     }
 
     /// Whether a message ends with this frame, and the bytes after it start like another.

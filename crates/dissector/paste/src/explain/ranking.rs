@@ -1,14 +1,17 @@
 //! Decides which reading wins, which others are close to it, and how sure that is. No other place does.
 //!
-//! 1. The [`Kind`] of evidence decides first.
-//! 2. Within a kind, a reading that fits in the version that the user has asked for comes next.
-//! 3. Only then do the counts of plausible elements matter: names, lengths and known codes. A wrong reading can collect
+//! 1. If the user or a request has named a version, no other version wins.
+//! 2. The [`Kind`] of evidence decides next.
+//! 3. Within a kind, a reading that fits in the version that was named comes first.
+//! 4. Only then do the counts of plausible elements matter: names, lengths and known codes. A wrong reading can collect
 //!    any number of these, as when it takes records for a long array of small numbers.
 //!
-//! Readings that nothing speaks for don't take part at all; `admission` says which.
+//! Readings that nothing speaks for don't take part at all; `admission` says which. `split` weighs one message against
+//! several frames.
 
 mod admission;
 mod decision;
+pub(super) mod split;
 
 use std::cmp::Reverse;
 
@@ -43,7 +46,7 @@ pub(super) enum Kind {
     FlawedWithChecksum,
     /// It is flawless, or it is the faultless start of a request.
     Flawless,
-    /// The bytes start like another protocol, a packet or a batch.
+    /// The bytes start like another protocol, a packet or a usual batch.
     Signature,
     /// It is flawless, and has a name.
     FlawlessWithName,
@@ -61,7 +64,7 @@ pub(super) enum Kind {
     ExactRequest,
     /// It has a batch with a valid checksum, and no fault but that its end is missing.
     CutWithChecksum,
-    /// It is flawless, and has a batch with a valid checksum.
+    /// It is flawless and has a batch with a valid checksum, or it is batches and starts with such a one.
     FlawlessWithChecksum,
 }
 
@@ -69,6 +72,8 @@ impl Kind {
     pub(super) fn of(ranked @ (reading, score): &Ranked<'_>) -> Self {
         let by_contents = Self::of_contents(ranked);
         match reading.basis {
+            Basis::Signature if score.has_checksum => Self::FlawlessWithChecksum,
+            Basis::Signature if score.is_odd => Self::Weak,
             Basis::Signature => Self::Signature,
             Basis::Body if !is_proved_body(score) => Self::UnprovedBody,
             Basis::LostByte | Basis::SwappedHeader => Self::RestoredRequest,
@@ -169,7 +174,24 @@ pub(super) fn rank_candidates<'p>(
     stated: Option<&Stated<'p>>,
 ) -> Vec<Ranked<'p>> {
     admission::retain_admitted(bytes, hint, &mut candidates, stated);
-    in_order(candidates)
+    with_asked_version_first(in_order(candidates))
+}
+
+/// Lets the version that was named win, however badly it fits. Other versions only stay if they fit exactly, so that a
+/// note can name them. The best of them shows where the message starts.
+pub(super) fn with_asked_version_first(mut ranked: Vec<Ranked<'_>>) -> Vec<Ranked<'_>> {
+    let is_asked = |(reading, _): &Ranked<'_>| reading.basis != Basis::OtherVersion;
+    ranked.retain(|candidate @ (_, score)| is_asked(candidate) || score.is_exact);
+    let Some((best, _)) = ranked.first() else { return ranked };
+    let starts_like_best =
+        |reading: &Reading<'_>| reading.has_framing_of(best) && reading.has_header() == best.has_header();
+    let with_same_start =
+        ranked.iter().position(|candidate @ (reading, _)| is_asked(candidate) && starts_like_best(reading));
+    let winner = with_same_start.or_else(|| ranked.iter().position(is_asked)).unwrap_or(0);
+    if let Some(before) = ranked.get_mut(..=winner) {
+        before.rotate_right(1);
+    }
+    ranked
 }
 
 fn in_order(mut ranked: Vec<Ranked<'_>>) -> Vec<Ranked<'_>> {

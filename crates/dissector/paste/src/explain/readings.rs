@@ -55,7 +55,7 @@ pub(super) enum Basis {
     Api,
     /// The user or a request has named this version.
     AskedVersion,
-    /// The user or a request has named another version.
+    /// The user or a request has named another version, so this one can only get a note.
     OtherVersion,
 }
 
@@ -106,6 +106,15 @@ impl<'p> Reading<'p> {
         match self.finding {
             Finding::Message { fit, .. } => fit.layout.body.map(|body| &*body.name),
             Finding::Payload(plan) => Some(&plan.name),
+            Finding::Records | Finding::Response(_) | Finding::Unknown => None,
+        }
+    }
+
+    /// The version that a message has on the wire, or that of a payload's schema.
+    pub(super) fn version(&self) -> Option<i16> {
+        match self.finding {
+            Finding::Message { version, .. } => Some(version),
+            Finding::Payload(plan) => Some(plan.version),
             Finding::Records | Finding::Response(_) | Finding::Unknown => None,
         }
     }

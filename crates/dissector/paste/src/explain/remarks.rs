@@ -1,5 +1,7 @@
 //! Explains how the bytes were read, in complete sentences.
 
+use std::collections::BTreeSet;
+
 use kafkascope_protocol::dissect::{LayoutMatch, Marks, PayloadVersion, payload_version};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_protocol::wire;
@@ -71,7 +73,7 @@ fn names(candidates: &[Candidate]) -> String {
 }
 
 /// Explains everything about the reading that the user may not expect.
-pub(super) fn remarks(catalog: &Catalog, bytes: &[u8], hint: &Hint, (reading, score): &Ranked<'_>) -> Vec<String> {
+pub(super) fn remarks(catalog: &Catalog, bytes: &[u8], (reading, score): &Ranked<'_>) -> Vec<String> {
     let restored = match reading.basis {
         Basis::LostByte => Some("a byte of the header is missing: with one more zero there, the request fits exactly"),
         Basis::SwappedHeader => {
@@ -98,12 +100,10 @@ pub(super) fn remarks(catalog: &Catalog, bytes: &[u8], hint: &Hint, (reading, sc
         Form::Complete | Form::WrongSize | Form::Unsized => None,
     };
     let is_exact = score.is_exact;
-    let other = other_version(hint, reading)
-        .map(|(version, hinted)| format!("{} as version {version}, not as version {hinted}", how_it_fits(is_exact)));
     let Finding::Message { key, version, fit } = reading.finding else {
-        return form.into_iter().chain(other.or_else(|| stated_version(reading, bytes))).collect();
+        return form.into_iter().chain(stated_version(reading, bytes)).collect();
     };
-    let layout = other.or_else(|| version_remark(catalog, key, version, &fit, is_exact));
+    let layout = version_remark(catalog, key, version, &fit, is_exact);
     let is_header_certain = reading.form != Form::Unsized || score.is_exact;
     let header = if is_header_certain { header_remark(catalog, &fit, is_exact) } else { None };
     form.into_iter().chain(layout).chain(header).collect()
@@ -118,14 +118,21 @@ pub(super) fn missing_size(bytes: &[u8], (reading, score): &Ranked<'_>) -> Optio
     Some(format!("the request has no size; on the wire, it must start with {size} as an int32"))
 }
 
-/// Returns the version of the reading and the one that the user gave, if they differ.
-fn other_version(hint: &Hint, reading: &Reading<'_>) -> Option<(i16, i16)> {
-    let (version, hinted) = match (hint, reading.finding) {
-        (Hint::ResponseOf(_, hinted), Finding::Message { version, .. }) => (version, (*hinted)?),
-        (Hint::Payload(_, hinted), Finding::Payload(plan)) => (plan.version, (*hinted)?),
-        _ => return None,
+/// Names the versions that fit exactly, if the one that the user or a request has named doesn't.
+pub(super) fn other_versions((winner, score): &Ranked<'_>, ranked: &[Ranked<'_>]) -> Option<String> {
+    if score.is_exact {
+        return None;
+    }
+    let fitting = ranked.iter().filter(|(other, _)| other.basis == Basis::OtherVersion && other.has_framing_of(winner));
+    let versions: BTreeSet<i16> = fitting.filter_map(|(other, _)| other.version()).collect();
+    let (first, last) = (*versions.first()?, *versions.last()?);
+    let others = match versions.len() {
+        1 => format!("version {first}"),
+        2 => format!("version {first} or {last}"),
+        count if count == usize::from(last.abs_diff(first)) + 1 => format!("version {first} to {last}"),
+        _ => format!("version {}", versions.iter().map(i16::to_string).collect::<Vec<_>>().join(" or ")),
     };
-    (version != hinted).then_some((version, hinted))
+    Some(format!("doesn't fit version {}, but would fit exactly as {others}", winner.version()?))
 }
 
 /// Explains a payload that is read in another version than it states.

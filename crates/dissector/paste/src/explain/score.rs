@@ -107,7 +107,11 @@ pub(super) fn sample<'p>(catalog: &'p Catalog, reading: &Reading<'p>, input: &[u
             plan.name.hash(&mut evidence.fields);
             dissect_payload::<dyn Visitor>(plan, bytes, &mut evidence)
         }
-        Finding::Response(_) | Finding::Records | Finding::Unknown => DecodeOutcome::default(),
+        Finding::Records => {
+            evidence.batches();
+            DecodeOutcome::default()
+        }
+        Finding::Response(_) | Finding::Unknown => DecodeOutcome::default(),
     };
     let is_full = evidence.is_full();
     let trailing = (outcome.trailing - spare).min(32) as i32;
@@ -284,6 +288,20 @@ impl Evidence<'_, '_> {
             return 6 + bytes.len().min(64) as i32;
         }
         4
+    }
+
+    /// Weighs bytes that start like a batch.
+    fn batches(&mut self) {
+        /// The magic, the attributes and the length have possible values.
+        const HEADER: i32 = 20;
+        self.bits += HEADER;
+        self.has_checksum = first_batch(self.bytes).is_some_and(|batch| batch.crc_valid);
+        let whole: usize = BatchInfo::batches(self.bytes).map(|(_, batch)| batch.len()).sum();
+        // Few logs have more than four billion records, but a size or a correlation id would read as such an offset.
+        let has_usual_offset = self.bytes.starts_with(&[0; 4]);
+        if !self.has_checksum && whole != self.bytes.len() && !has_usual_offset {
+            self.add(-CONTRADICTION);
+        }
     }
 
     fn add(&mut self, bits: i32) {

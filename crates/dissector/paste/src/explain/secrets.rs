@@ -36,7 +36,9 @@ impl<'p> Policy<'_, 'p> {
         let kind = winner.map(Kind::of);
         let catalog = layouts.catalog();
         // A checksum proves where the fields are, so what else the bytes resemble is no evidence.
-        if kind == Some(Kind::FlawlessWithChecksum) && matches!(chosen.finding, Finding::Message { .. }) {
+        if kind == Some(Kind::FlawlessWithChecksum)
+            && matches!(chosen.finding, Finding::Message { .. } | Finding::Records)
+        {
             return chosen;
         }
         if let Some(explained) = explain_secret(catalog, bytes, hint, framings, kind)

@@ -68,6 +68,31 @@ pub(super) fn json_values(text: &str) -> impl Iterator<Item = Range<usize>> {
     })
 }
 
+/// Counts the open brackets in a part of a text that grows, and reads each piece only once.
+#[derive(Debug, Default)]
+pub(super) struct OpenBrackets {
+    read: Range<usize>,
+    count: usize,
+}
+
+impl OpenBrackets {
+    /// Whether a bracket is open at the end of the part.
+    pub(super) fn any_in(&mut self, text: &str, part: Range<usize>) -> bool {
+        if part.start != self.read.start {
+            *self = Self { read: part.start..part.start, count: 0 };
+        }
+        for token in Tokens::new(slice(text, self.read.end..part.end)) {
+            match token.kind {
+                TokenKind::Open('[' | '{' | '(') => self.count += 1,
+                TokenKind::Close(']' | '}' | ')') => self.count = self.count.saturating_sub(1),
+                _ => {}
+            }
+        }
+        self.read = part;
+        self.count > 0
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum TokenKind {
     Open(char),

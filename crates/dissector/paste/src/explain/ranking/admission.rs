@@ -22,6 +22,8 @@ pub(super) fn retain_admitted(
     // A size that matches is no correlation id, unless the message fits exactly without it.
     if candidates.iter().any(|(reading, _)| reading.form == Form::Complete) {
         candidates.retain(|(reading, score)| reading.form != Form::Unsized || score.is_exact);
+        // Neither is it the start of an offset.
+        candidates.retain(|(reading, score)| reading.basis != Basis::Signature || !score.is_odd);
     }
     if let Some(stated) = stated {
         candidates.retain(|candidate| !is_refuted(candidate, stated));
@@ -40,7 +42,11 @@ pub(super) fn blames_sender_without_proof(catalog: &Catalog, (reading, score): &
 /// Whether a reading has another framing, version or header than stated, although the search for mistakes speaks
 /// against that.
 fn is_refuted(candidate @ (reading, score): &Ranked<'_>, stated: &Stated<'_>) -> bool {
-    let is_named_by_user = matches!(reading.basis, Basis::Api | Basis::AskedVersion | Basis::OtherVersion);
+    // It can't win, but a note may name it.
+    if reading.basis == Basis::OtherVersion {
+        return false;
+    }
+    let is_named_by_user = matches!(reading.basis, Basis::Api | Basis::AskedVersion);
     if is_named_by_user && !stated.is_same_message(reading) {
         return stated.has_repair() && !score.is_exact;
     }

@@ -64,7 +64,8 @@ impl<'r, 'p> Decision<'r, 'p> {
 
 /// Whether another reading is about as plausible as the winner.
 fn is_rival(winner @ (reading, score): &Ranked<'_>, other @ (other_reading, other_score): &Ranked<'_>) -> bool {
-    if fits_as_asked(winner) && other_reading.basis != Basis::AskedVersion {
+    if other_reading.basis == Basis::OtherVersion || fits_as_asked(winner) && other_reading.basis != Basis::AskedVersion
+    {
         return false;
     }
     if reading.basis == Basis::Body && explains_body_too(winner, other) {
@@ -120,7 +121,8 @@ fn has_little_evidence(winner @ (reading, score): &Ranked<'_>) -> bool {
     score.is_odd || !score.is_sound || score.names < needed_names
 }
 
-/// Whether a reading is as its header or the user says: the bytes match, or only their end is missing.
+/// Whether a reading is as its header or the user says: the bytes match, only their end is missing, or nothing is left to
+/// guess.
 fn is_as_stated(catalog: &Catalog, hint: &Hint, ranked @ (reading, score): &Ranked<'_>) -> bool {
     // Only requests state what they are.
     if *hint == Hint::None && !reading.is_request() || reading.basis.is_restored_header() {
@@ -136,7 +138,9 @@ fn is_as_stated(catalog: &Catalog, hint: &Hint, ranked @ (reading, score): &Rank
         }
     }
     let is_identified = *hint != Hint::None || reading.form == Form::Complete || is_cut_request(ranked);
-    score.is_exact || score.is_sound && is_identified && reading.basis != Basis::OtherVersion
+    // With a version, only the start of a message could be in doubt.
+    let has_certain_start = reading.form == Form::Complete || matches!(reading.finding, Finding::Payload(_));
+    score.is_exact || score.is_sound && is_identified || reading.basis == Basis::AskedVersion && has_certain_start
 }
 
 /// Whether another reading disagrees about the size, and the end that would decide it is missing.
