@@ -49,6 +49,11 @@ TREE_GOALS = (
 )
 # A capture of full batches has the most nodes for its size.
 BULK_GOALS = (Goal("show", COPY, 25, 100),)
+# A filter on a member of values, for the captures with orders in full batches.
+MEMBER_CAPTURES = ("bulk", "lz4")
+MEMBER_FILTER = "records -f value.total>499"
+JQ = "the same with jq"
+MEMBER_GOALS = (Goal(MEMBER_FILTER, "records", 1.5, 80), Goal(MEMBER_FILTER, JQ, 0.1, 80))
 # These write files, and so does their baseline. A slice of messages has no goal of its own.
 SLICE_GOALS = (Goal("slice --packets --redact none", SAVE, 3, 80), Goal("slice --packets", "slice", 1, 80))
 # Small requests cost more per byte, and compressed ones expand.
@@ -79,6 +84,10 @@ def check(program: str, capture: Path, runs: int) -> list[bool]:
     goals += TREE_GOALS if capture.stem in TREE_CAPTURES else ()
     goals += BULK_GOALS if capture.stem == "bulk" else ()
     commands = {COPY: ["tcpdump", "-w", "-", "-r", str(capture)]}
+    if capture.stem in MEMBER_CAPTURES:
+        goals += MEMBER_GOALS
+        script = '"$0" records --format value "$1" | jq -c "select(.total > 499)"'
+        commands[JQ] = ["sh", "-c", script, program, str(capture)]
     commands |= {goal.task: [program, *goal.task.split(), str(capture)] for goal in goals}
     with tempfile.TemporaryDirectory() as folder:
         commands |= saving_commands(program, capture, Path(folder))
@@ -93,7 +102,7 @@ def check(program: str, capture: Path, runs: int) -> list[bool]:
         ratio, allowed = seconds / fastest[goal.baseline][0], OTHER_RATIOS.get((capture.stem, goal.task), goal.ratio)
         met.append(ratio <= allowed and megabytes <= goal.megabytes)
         print(
-            f"  {goal.task}: {seconds:.3f} s, {ratio:.1f} times as long as {goal.baseline} (goal {allowed}), "
+            f"  {goal.task}: {seconds:.3f} s, {ratio:.2f} times as long as {goal.baseline} (goal {allowed}), "
             f"{megabytes:.0f} MB (goal {goal.megabytes}){'' if met[-1] else ' MISSED'}",
             flush=True,
         )
@@ -110,7 +119,7 @@ def main() -> None:
         parser.error("--runs must be at least 1")
     captures = [options.folder / f"{name}.pcap" for name in CAPTURES]
     missing = [str(capture) for capture in captures if not capture.exists()]
-    missing += [program for program in (options.program, "tcpdump", GNU_TIME) if not shutil.which(program)]
+    missing += [program for program in (options.program, "tcpdump", "jq", GNU_TIME) if not shutil.which(program)]
     if missing:
         sys.exit(f"can't find {', '.join(missing)}")
     met = [result for capture in captures for result in check(options.program, capture, options.runs)]

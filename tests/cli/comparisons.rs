@@ -66,4 +66,4 @@ fn holds(actual: Option<Quarters>, operator: Operator, wanted: Quarters) -> bool
 }
 
 /// Texts that sort among numbers by their bytes, or start like one.
-const NO_NUMBERS: [&str; 9] = ["n/a", "", "-", "12 apples", "1,5", "1.2.3", "3e", "null", "!"];
+const NO_NUMBERS: [&str; 10] = ["n/a", "5555-12-3456", "", "-", "12 apples", "1,5", "1.2.3", "3e", "null", "!"];

@@ -151,7 +151,7 @@ fn numbers_are_decoded_and_compared_as_numbers() {
     assert_eq!(produced(&line)[4]["_decodeNotes"]["key"], "invalid long: expected 8 bytes, found 4 bytes");
     for (filter, values) in [
         ("records.key=123456", "b"),
-        ("records.key>10", "bd"),
+        ("records.key>10", "bde"),
         ("records.key<10", "ac"),
         ("records.key=9223372036854775806", ""),
         ("records.key in {9, -1}", "ac"),

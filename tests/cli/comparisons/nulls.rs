@@ -51,7 +51,8 @@ fn problems(capture: &str, tried: &mut BTreeSet<String>) -> Vec<String> {
         let expected: Vec<_> = messages.iter().filter(has_null).map(|message| message.index).collect();
         // A response without such a field has that of its request.
         let schemas: BTreeSet<_> = messages.iter().filter(has_null).map(|message| &message.schema).collect();
-        let filter = format!("{}=null", &path[1..]);
+        // By itself, `records` is the number of records.
+        let filter = format!("{}=null", if path == ".records" { "body.records" } else { &path[1..] });
         let listed = stdout(&["list", "-q", "--fields", "index", "-f", &filter, capture]);
         let listed: BTreeSet<u64> = listed.lines().map(|index| index.parse().unwrap()).collect();
         let selected =
@@ -72,6 +73,16 @@ fn in_real_traffic() {
     let mut tried = BTreeSet::new();
     report(&captures.iter().flat_map(|capture| problems(capture, &mut tried)).collect::<Vec<_>>());
     assert!(tried.contains(".subscribedTopicNames") && tried.iter().any(|path| path.ends_with(".headers.value")));
+}
+
+#[test]
+fn in_the_columns_of_a_table() {
+    let rows = |filter: &str| json_values(stdout(&["export", "-q", "--table", "records", "--tour", "-f", filter]));
+    let all = rows("");
+    for column in ["control", "topic_id", "key_note", "offset"] {
+        let with_null = all.iter().filter(|row| row[column].is_null()).count();
+        assert_eq!(rows(&format!("{column}=null")).len(), with_null, "{column}");
+    }
 }
 
 #[test]

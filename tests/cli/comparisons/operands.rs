@@ -228,6 +228,8 @@ fn comparisons_that_can_never_hold_are_refused() {
     for (filter, problem) in [
         ("isInternal = 5", "expected = true or = false"),
         ("isInternal in {2..9}", "expected = true or = false"),
+        ("isInternal > 1", "expected = true or = false"),
+        ("topicId = null", "is never null"),
         ("currentLeader = 1", "is a struct"),
         ("currentLeader in {1..3}", "is a struct"),
         ("leaderEpoch = null", "expected a number"),

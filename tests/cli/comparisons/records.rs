@@ -97,7 +97,7 @@ fn text_counts_as_its_number_in_each_place() {
         ("records.key", None, key),
         ("records.value", None, value),
         ("value", None, value),
-        ("records.value", Some("hex"), value),
+        ("records.value", Some("uuid"), value),
         ("records.headers.h", None, header),
         ("records.headers.value", None, header),
         ("key.a.b", None, |text| key(format!(r#"{{"a": {{"c": 1, "b": "{text}"}}}}"#))),
@@ -161,12 +161,14 @@ fn skipping_the_rest_of_json_changes_no_result() {
         r#"{"total": 5, "total": 6}"#,
         r#" [{"tot\u0061l": 5}] "#,
         r#"{"a.b": {"c": 5}, "id": 123456789012345678901234567890}"#,
+        r#"{"price": 19.989999999999998, "sum": 12345678901234567.89}"#,
     ]);
     for (filter, expected) in [
         ("value.total = 5", &[0, 4][..]),
         ("value.total = 6", &[3]),
         ("value.rest.total = 6 value.TOTAL = 5", &[0]),
         ("value.a.b.c = 5", &[5]),
+        ("value.price = 19.99 value.price = 19.989999999999998 value.sum > 12345678901234567.88", &[6]),
         ("value.id = 123456789012345678901234567890", &[5]),
         ("value.id = 123456789012345678901234567891", &[]),
     ] {

@@ -9,7 +9,6 @@
 //! Neither form applies the rules of Confluent's data contracts, such as migrations and field encryption.
 
 mod json;
-mod json_members;
 mod layout;
 mod map_keys;
 mod protobuf;
@@ -20,7 +19,6 @@ use crate::record_schemas::connect::Outline;
 use crate::record_schemas::registry::SchemaType;
 
 pub use self::json::{emit_envelope, may_be_envelope};
-pub use self::json_members::emit_wanted;
 pub use self::protobuf::special_text;
 use crate::dissect::{
     Fault, FaultKind, Format, Member, SchemaValue, Scope, Span, Value, ValueFault, ValueProblem, Visitor,
@@ -110,10 +108,6 @@ pub trait Sink {
     fn open_branch(&mut self, name: &str);
     /// It has ended.
     fn close_branch(&mut self);
-    /// Whether [`emit_wanted`] passes on a member of the object that comes next.
-    fn wants_member(&self, _name: &str) -> bool {
-        true
-    }
     /// Whether it takes the zero values of the current object.
     fn wants_zero_values(&self) -> bool {
         false

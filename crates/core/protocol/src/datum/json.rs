@@ -1,10 +1,13 @@
 //! JSON that Kafka Connect wrote. Its schema says which numbers and strings are dates, times and decimals.
 
+use std::fmt;
+
 use crate::record_schemas::connect::Outline;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use serde::de::{Deserializer as _, MapAccess, Visitor};
+use serde_json::value::RawValue;
 
-use super::json_members::{Members, array, members, string};
 use super::{Container, Forms, Name, Scalar, Sink, convert, semantic_text};
 use crate::dissect::Value;
 use crate::protocol::Semantic;
@@ -80,7 +83,7 @@ fn one<S: Sink + ?Sized>(text: &str, semantic: Semantic, sink: &mut S) -> Option
     let mut readable = Text::new();
     if semantic == Semantic::VariableDecimal {
         let members = members(text)?;
-        let digits = STANDARD.decode(&*string(member(&members, "value")?)?).ok()?;
+        let digits = STANDARD.decode(string(member(&members, "value")?)?).ok()?;
         logical::scaled(&mut readable, &digits, member(&members, "scale")?.parse().ok()?)?;
         if convert(Scalar::Digits(&readable), sink) {
             object(&members, |_| None, sink);
@@ -92,7 +95,7 @@ fn one<S: Sink + ?Sized>(text: &str, semantic: Semantic, sink: &mut S) -> Option
         }
     } else {
         let written = string(text)?;
-        let bytes = STANDARD.decode(&*written).ok()?;
+        let bytes = STANDARD.decode(&written).ok()?;
         if convert(semantic_text(&mut readable, semantic, Value::Bytes(Some(&bytes)))?, sink) {
             sink.scalar(Scalar::Base64(written.as_bytes()));
         }
@@ -109,6 +112,42 @@ fn object<'o, S: Sink + ?Sized>(members: &Members<'_>, outline: impl Fn(&str) ->
     sink.close(Container::Object);
 }
 
+fn array<S: Sink + ?Sized>(text: &str, sink: &mut S, each: impl Fn(usize, &str, &mut S)) -> Option<()> {
+    let elements: Vec<&RawValue> = serde_json::from_str(text).ok()?;
+    sink.open(Container::Array);
+    for (index, element) in elements.iter().enumerate() {
+        each(index, element.get(), sink);
+    }
+    sink.close(Container::Array);
+    Some(())
+}
+
+fn string(text: &str) -> Option<String> {
+    serde_json::from_str(text).ok()
+}
+
+/// The members of an object in their order. Their values stay text, so that numbers stay exact.
+type Members<'t> = Vec<(String, &'t RawValue)>;
+
 fn member<'t>(members: &Members<'t>, name: &str) -> Option<&'t str> {
     members.iter().rfind(|(own, _)| own == name).map(|(_, value)| value.get())
+}
+
+pub(super) fn members(text: &str) -> Option<Members<'_>> {
+    struct Object;
+
+    impl<'t> Visitor<'t> for Object {
+        type Value = Members<'t>;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("an object")
+        }
+
+        fn visit_map<A: MapAccess<'t>>(self, mut map: A) -> Result<Self::Value, A::Error> {
+            std::iter::from_fn(|| map.next_entry().transpose()).collect()
+        }
+    }
+
+    let mut reader = serde_json::Deserializer::from_str(text);
+    reader.deserialize_map(Object).ok().filter(|_| reader.end().is_ok())
 }

@@ -1,7 +1,7 @@
 //! Keys and values with a layout of Kafka Streams or MirrorMaker. The members of the application's data keep their
 //! paths, and the fields of the layout join them.
 
-use super::{Container, Forms, Name, Scalar, Sink, emit_data, json_members, logical_text, scalar};
+use super::{Container, Forms, Name, Scalar, Sink, emit_data, json, logical_text, scalar};
 use crate::dissect::{DecodedValue, Format, Member, SchemaValue, Scope, Span, Value, ValueProblem, Visitor};
 use crate::protocol::{Encoding, Field, Logical, Plan, Type};
 use crate::values::framing::as_text;
@@ -129,7 +129,7 @@ impl<S: Sink + ?Sized> Sink for Inner<'_, '_, S> {
     fn scalar(&mut self, scalar: Scalar<'_>) {
         if let Scalar::Json(text) = scalar
             && self.may_merge()
-            && let Some(members) = json_members::members(text)
+            && let Some(members) = json::members(text)
         {
             for (name, member) in members {
                 self.sink.name(Name::Key(name.as_bytes()));

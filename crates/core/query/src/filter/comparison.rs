@@ -111,7 +111,12 @@ impl Operator {
 }
 
 impl Operand<'_> {
-    fn meets(self, operator: Operator, value: &Value) -> bool {
+    /// A boolean of the protocol.
+    pub(super) fn flag(flag: bool) -> Self {
+        Self::Code(name_of(flag), flag.into())
+    }
+
+    pub(super) fn meets(self, operator: Operator, value: &Value) -> bool {
         match (value, self) {
             (Value::Number(wanted), Self::Integer(number) | Self::Code(_, number)) => {
                 operator.holds(Some(number.cmp(wanted)))
@@ -149,6 +154,8 @@ impl Operand<'_> {
             // The key `007` isn't `7`.
             Self::Text(text) if literal.is_number() => text == typed,
             Self::Labeled(_, number) if literal.is_number() => Self::Integer(number).equals(typed, literal),
+            // Only a time has several spellings.
+            Self::Text(text) if !text.first().is_some_and(u8::is_ascii_digit) => text == typed,
             Self::Text(text) | Self::Labeled(text, _) | Self::Digits(text) | Self::Duration(text) => {
                 text == typed || has_same_value()
             }
@@ -207,11 +214,11 @@ impl Operand<'_> {
     }
 }
 
-pub(super) fn name_of(flag: bool) -> &'static str {
+fn name_of(flag: bool) -> &'static str {
     if flag { "true" } else { "false" }
 }
 
-/// A floating-point number as in our JSON.
+/// The shortest text of a floating-point number. Those that aren't finite have their names in our JSON.
 fn text_of(number: impl std::fmt::Debug) -> String {
     format!("{number:?}").replace("inf", "Infinity")
 }

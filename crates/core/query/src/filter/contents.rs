@@ -177,7 +177,7 @@ impl<'m, 'p> Contents<'m, 'p> {
     }
 
     /// Evaluates conditions on the key or value of a [`PlainRecord`], and on what is in it.
-    fn plain_part(&mut self, part: RecordPart, bytes: Option<&[u8]>, decoded: Option<&SchemaValue<'_, 'p>>) {
+    fn evaluate_part(&mut self, part: RecordPart, bytes: Option<&[u8]>, decoded: Option<&SchemaValue<'_, 'p>>) {
         let whole = match (decoded, bytes) {
             (Some(decoded), _) => self.look_into_decoded(part, decoded),
             (None, Some(bytes)) => {
@@ -362,12 +362,11 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
         let encoded = Operand::Encoded(bytes);
         let forms: &[Operand<'_>] = match &decoded {
             // What is printed as hex can be searched for as hex, and by its bytes too.
-            Some(DecodedValue::Text(hex)) if format == Format::Hex => {
-                &[Operand::Encoded(hex.as_bytes()), Operand::Text(bytes)]
-            }
+            Some(DecodedValue::Text(hex)) if format == Format::Hex => &[Operand::Encoded(hex.as_bytes()), encoded],
             Some(DecodedValue::Text(text)) => &[Operand::Text(text.as_bytes()), encoded],
             Some(DecodedValue::Json(number)) => &[Operand::Digits(number.trim_matches('"').as_bytes()), encoded],
-            None => &[encoded],
+            // It doesn't fit the format, so it is printed as it is.
+            None => &[Operand::Text(bytes)],
         };
         self.any_value(member, value, Some(forms));
         if (format == Format::Hex || decoded.is_none())
@@ -397,8 +396,8 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
 
     fn schema_record(&mut self, record: &PlainRecord<'_>, [key, value]: &[Option<SchemaValue<'_, 'p>>; 2]) {
         self.evaluation.begin(Kind::Item);
-        self.plain_part(RecordPart::Key, record.key, key.as_ref());
-        self.plain_part(RecordPart::Value, record.value, value.as_ref());
+        self.evaluate_part(RecordPart::Key, record.key, key.as_ref());
+        self.evaluate_part(RecordPart::Value, record.value, value.as_ref());
         self.evaluation.end();
     }
 

@@ -1,13 +1,19 @@
 //! Conditions on what is in the key or value of a record, such as `records.value.customer.id = 7`.
 
+mod json;
+
 use kafkascope_protocol::datum::{Container, Forms, Name, Scalar, Sink};
 use kafkascope_protocol::values::framing::RecordPart;
 use kafkascope_protocol::{datum, protocol};
 use smallvec::SmallVec;
 
+use self::json::{Paths, Step};
 use super::evaluation::Evaluation;
-use super::record::split_path;
+use super::record::{looks_like_json, split_path};
 use super::{Condition, Field, Operand, Operator};
+
+/// Arrays at the end of a path are followed to this depth, because each level reads its text again.
+const MAX_DEPTH: u32 = 64;
 
 /// A condition on a part of keys or values.
 #[derive(Debug)]
@@ -74,19 +80,44 @@ impl<'e> DatumMatcher<'e> {
         Self { receiver, targets, part, path: SmallVec::new(), open: SmallVec::new(), branches: Vec::new(), time: None }
     }
 
-    /// Evaluates the conditions on JSON text. Other bytes meet none.
+    /// Evaluates the conditions on a JSON object or array. Other bytes meet none.
     pub fn json(&mut self, text: &[u8]) {
-        if !datum::emit_envelope(text, self)
+        if looks_like_json(text)
+            && !datum::emit_envelope(text, self)
             && let Ok(text) = simdutf8::basic::from_utf8(text)
         {
-            datum::emit_wanted(text, self);
+            self.json_value(text.trim_ascii_start(), MAX_DEPTH);
+        }
+    }
+
+    /// Goes through a value, and at most so many `levels` of arrays in it. Only a container may be invalid.
+    fn json_value(&mut self, text: &str, levels: u32) {
+        match text.as_bytes() {
+            [b'{' | b'[', ..] if levels > 0 => {
+                for step in json::steps(text, &self.paths_after(&self.path)).iter().flatten() {
+                    match step {
+                        Step::Open(container) => self.open(*container),
+                        Step::Close(container) => self.close(*container),
+                        Step::Name(name) => self.name(Name::Key(name.as_bytes())),
+                        Step::Value(text) => self.json_value(text, levels - 1),
+                        Step::Replaced => {}
+                    }
+                }
+            }
+            [b'"', ..] if let Some(string) = json::string(text) => self.compare(Scalar::Text(string.as_bytes())),
+            [b'n', ..] => self.compare(Scalar::Null),
+            [first @ (b't' | b'f'), ..] => self.compare(Scalar::Bool(*first == b't')),
+            [b'-' | b'0'..=b'9', ..] => self.compare(json::number(text)),
+            _ => {}
         }
     }
 
     /// Evaluates the conditions on the current path.
     fn note(&mut self, value: Option<Scalar<'_>>, accepts: impl Fn(&Condition) -> bool) {
         for target in self.targets {
-            if target.part == self.part && self.rests(target, &self.path).contains(&Some(&[])) {
+            // A target's path may also have the names of branches.
+            let may_fit = target.path.len() == self.path.len() || !self.branches.is_empty();
+            if may_fit && target.part == self.part && self.rests(target, &self.path).contains(&Some(&[])) {
                 let is_element = value.is_some() && self.is_in_array();
                 if is_element {
                     self.receiver.enter();
@@ -103,10 +134,10 @@ impl<'e> DatumMatcher<'e> {
         matches!(self.open.last(), Some((.., Container::Array)))
     }
 
-    /// Whether the path of a target starts with `path`, and goes on in a suitable way.
-    fn has_target_after(&self, path: &[u8], is_suitable: impl Fn(&[u8]) -> bool) -> bool {
+    /// What is left of the paths of the targets that start with `path`.
+    fn paths_after(&self, path: &[u8]) -> Paths<'e> {
         let targets = self.targets.iter().filter(|target| target.part == self.part);
-        targets.flat_map(|target| self.rests(target, path)).flatten().any(is_suitable)
+        targets.flat_map(|target| self.rests(target, path)).flatten().collect()
     }
 
     /// The rest of a target's path after this prefix, once without and once with branch names.
@@ -127,9 +158,8 @@ impl<'e> DatumMatcher<'e> {
         [after(target.path.as_bytes(), path), if self.branches.is_empty() { None } else { with_branches() }]
     }
 
-    /// Evaluates conditions on a scalar. Only those that `applies` to can be met.
-    fn compare(&mut self, scalar: Scalar<'_>, applies: impl Fn(&Condition) -> bool) {
-        self.note(Some(scalar), |condition| applies(condition) && accepts(condition, scalar));
+    fn compare(&mut self, scalar: Scalar<'_>) {
+        self.note(Some(scalar), |condition| accepts(condition, scalar));
     }
 }
 
@@ -146,26 +176,18 @@ impl Sink for DatumMatcher<'_> {
         });
     }
 
-    fn wants_member(&self, name: &str) -> bool {
-        let starts_with_name = |rest: &[u8]| {
-            let Some(([b'.', own @ ..], after)) = rest.split_at_checked(1 + name.len()) else { return false };
-            own.eq_ignore_ascii_case(name.as_bytes()) && matches!(after, [] | [b'.', ..])
-        };
-        self.has_target_after(&self.path, starts_with_name)
-    }
-
     fn scalar(&mut self, scalar: Scalar<'_>) {
         if let Scalar::Json(text) = scalar {
-            return datum::emit_wanted(text, self);
+            return self.json_value(text.trim_ascii(), MAX_DEPTH);
         }
-        let Some(time) = self.time.take() else { return self.compare(scalar, |_| true) };
+        let Some(time) = self.time.take() else { return self.compare(scalar) };
         let labeled = if let Scalar::Int(number) = scalar { Scalar::Formatted(&time, Some(number)) } else { scalar };
         self.note(None, |condition| accepts(condition, labeled));
     }
 
     fn converted(&mut self, text: Scalar<'_>) {
         self.time = if let Scalar::Formatted(time, _) = text { Some(time.into()) } else { None };
-        self.compare(text, |_| true);
+        self.compare(text);
     }
 
     fn open_branch(&mut self, name: &str) {
@@ -178,13 +200,13 @@ impl Sink for DatumMatcher<'_> {
 
     fn wants_zero_values(&self) -> bool {
         let object = self.open.last().and_then(|(length, ..)| self.path.get(..*length)).unwrap_or_default();
-        self.has_target_after(object, |rest| rest.starts_with(b"."))
+        self.paths_after(object).iter().any(|rest| rest.starts_with(b"."))
     }
 
     /// A path alone asks whether a field is set, so `not value.retries` is met by zero.
     fn zero_value(&mut self, field: &protocol::Field, value: Scalar<'_>) {
         self.name(Name::Field(field));
-        self.compare(value, |condition| condition.operator != Operator::Exists);
+        self.note(Some(value), |condition| condition.operator != Operator::Exists && accepts(condition, value));
     }
 
     fn open(&mut self, container: Container) {

@@ -6,7 +6,6 @@ use kafkascope_protocol::dissect::{
 use kafkascope_protocol::protocol::{Field, FieldRole, Meaning, Plan};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, ScopeId, Selection};
 
-use super::comparison::name_of;
 use super::cursor::Cursor;
 use super::elements::{Elements, Kind};
 use super::field::Getter;
@@ -241,7 +240,7 @@ impl<'m, 'p> Evaluation<'m, 'p> {
     pub(super) fn note_any(&mut self, number: u8, member: Member<'_>, value: Value<'_>) {
         let enumerations = self.decoding.catalog.enumerations();
         match value {
-            Value::Bool(flag) => self.note_operand(number, Operand::Code(name_of(flag), flag.into())),
+            Value::Bool(flag) => self.note_operand(number, Operand::flag(flag)),
             Value::Int(value) => {
                 let code = member.enumeration().and_then(|id| enumerations.get(id)?.code(value));
                 self.note_operand(

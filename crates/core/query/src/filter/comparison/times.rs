@@ -14,9 +14,11 @@ pub(super) fn order(text: &[u8], literal: &[u8]) -> Ordering {
 
 /// Whether a number stands for the start of a year, as in `> 2024`. It does from 1900 to 2099, if the text is a date.
 pub(super) fn is_year_for(text: &[u8], number: i64) -> bool {
-    let is_date =
-        matches!(text, [a, b, c, d, b'-', e, f, b'-', ..] if [a, b, c, d, e, f].into_iter().all(u8::is_ascii_digit));
-    is_date && (1900..2100).contains(&number)
+    let is_date = || {
+        let Some((date, [] | [b'T' | b' ', ..])) = text.split_at_checked(DATE_LENGTH) else { return false };
+        date.get(4) == Some(&b'-') && str::from_utf8(date).is_ok_and(|date| date.parse::<jiff::civil::Date>().is_ok())
+    };
+    (1900..2100).contains(&number) && is_date()
 }
 
 /// Databases print a space between date and time.

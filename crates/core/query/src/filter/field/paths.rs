@@ -7,7 +7,7 @@ use kafkascope_protocol::select::FieldPath;
 
 use super::FieldType;
 use crate::filter::value::EXPECTED_TIMESTAMP;
-use crate::filter::{Operator, Pattern, Value, record};
+use crate::filter::{Operand, Operator, Pattern, Value, record};
 
 fn is_message(schema: &Schema) -> bool {
     matches!(schema.kind, SchemaKind::Request | SchemaKind::Response)
@@ -122,19 +122,19 @@ pub(in crate::filter) fn misfit(
         let mut codes = catalog.enumerations().of_name(&field.name).flat_map(|enumeration| &enumeration.codes);
         codes.any(|code| code.name.eq_ignore_ascii_case(text) || pattern.matches(code.name.as_bytes()))
     };
+    let is_uuid = |field: &SchemaField| matches!(field.ty, TypeName::Primitive(Primitive::Uuid));
     let fits = |field: &SchemaField| match (Kind::of(&field.ty), value) {
+        // A malformed message may have null for any string.
+        (kind, Value::Null) => !field.nullable.is_empty() || kind == Kind::Text && !is_uuid(field),
+        (Kind::Flag, _) => {
+            let can_hold = [false, true].into_iter().any(|flag| Operand::flag(flag).meets(operator, value));
+            can_hold && (is_equality || operator.is_ordering())
+        }
         (kind, _) if operator.is_ordering() => !matches!(kind, Kind::Text | Kind::Struct),
-        // A malformed message may have null for any text.
-        (kind, Value::Null) => kind == Kind::Text || !field.nullable.is_empty(),
-        (Kind::Text, _) => true,
         (Kind::Struct, _) => false,
         (Kind::Integer, Value::Any(pattern, number)) => is_equality && number.is_some() || has_code(field, pattern),
         (Kind::Float, Value::Any(_, number)) => !is_equality || number.is_some() || text.parse::<f64>().is_ok(),
-        (Kind::Flag, Value::Any(..)) => {
-            is_equality && ["true", "false", "1", "0"].iter().any(|flag| flag.eq_ignore_ascii_case(text))
-        }
-        (Kind::Flag, Value::Range(low, high)) => *low <= 1 && *high >= 0,
-        (Kind::Integer | Kind::Float | Kind::Flag, _) => true,
+        (Kind::Text | Kind::Integer | Kind::Float, _) => true,
     };
     if any(&fits) {
         return None;
@@ -142,6 +142,7 @@ pub(in crate::filter) fn misfit(
     let has = |kind: Kind| any(&|field| Kind::of(&field.ty) == kind);
     let has_codes = any(&|field| catalog.enumerations().of_name(&field.name).next().is_some());
     Some(match operator {
+        _ if has(Kind::Text) && matches!(value, Value::Null) => format!("{key} is never null"),
         _ if has(Kind::Text) => format!("{key} is text; use =, contains or matches"),
         _ if has(Kind::Flag) => "expected = true or = false".to_owned(),
         _ if !has(Kind::Integer) && !has(Kind::Float) => format!("{key} is a struct; name one of its fields"),

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use super::{Comparison, Parser, Token};
 use crate::filter::columns::{FIELD_OF_COLUMNS, FIRST_NUMBER};
-use crate::filter::value::convert;
+use crate::filter::value::{NULL, convert};
 use crate::filter::{
     ColumnFilter, ColumnName, Condition, Expression, Field, FieldType, FilterError, MAX_CONDITIONS, Operator,
     find_field, lookup,
@@ -26,7 +26,7 @@ impl<'t> Parser<'t> {
         let is_equality = is_negated || comparison == Comparison::Is(Operator::Equal);
         let (expression, is_negated) = match (name, value.as_str()) {
             // In message bodies, `topics` is an array that is compared by its length.
-            ("topics", _) if value != "null" && !value.starts_with(|first: char| first.is_ascii_digit()) => {
+            ("topics", _) if value != NULL && !value.starts_with(|first: char| first.is_ascii_digit()) => {
                 return self.comparison("topic", place, comparison);
             }
             ("connection", _) if is_equality && let Some((client, broker)) = ends_in(&value) => {
@@ -34,13 +34,9 @@ impl<'t> Parser<'t> {
                 (Expression::And(ends), is_negated)
             }
             ("tombstone", "true" | "false") if is_equality && self.column(name).is_none() => {
-                (self.equality("records.value", "null", &place)?, is_negated != (value == "false"))
+                (self.equality("records.value", NULL, &place)?, is_negated != (value == "false"))
             }
-            // The count has the same name as the field of the protocol, which can be null.
-            ("records", "null") if is_equality && self.column(name).is_none() => {
-                return self.comparison("body.records", place, comparison);
-            }
-            (_, "null") if is_equality && let Some(field) = self.numeric_field(name) => {
+            (_, NULL) if is_equality && let Some(field) = self.nullable_field(name) => {
                 let has_value = Condition { field, operator: Operator::Exists, values: Vec::new() };
                 (self.condition_on(name, has_value, place)?, !is_negated)
             }
@@ -55,15 +51,17 @@ impl<'t> Parser<'t> {
         self.columns.iter().find(|column| column.name == name)
     }
 
-    /// The field of a column or named field with numbers, which JSON prints as `null` where there is none.
-    fn numeric_field(&self, name: &str) -> Option<Field> {
-        let (field, ty) = match self.column(name) {
-            Some(column) => (FIELD_OF_COLUMNS, column.ty),
-            None => find_field(name).map(|info| (info.field, info.ty))?,
+    /// The field of a column, or a named field with numbers, that JSON prints as `null` where there is no value.
+    fn nullable_field(&self, name: &str) -> Option<Field> {
+        let is_numeric = |ty| {
+            matches!(ty, FieldType::Number | FieldType::Size | FieldType::Duration | FieldType::DurationInMilliseconds)
         };
-        let is_numeric =
-            matches!(ty, FieldType::Number | FieldType::Size | FieldType::Duration | FieldType::DurationInMilliseconds);
-        is_numeric.then_some(field)
+        let is_quoted = matches!(self.peek(), Some(Token::Quoted(_)));
+        match self.column(name) {
+            Some(column) if column.ty == FieldType::Flag || is_quoted && !is_numeric(column.ty) => None,
+            Some(_) => Some(FIELD_OF_COLUMNS),
+            None => find_field(name).filter(|info| is_numeric(info.ty)).map(|info| info.field),
+        }
     }
 
     /// Adds a condition on the column or field with a name.
