@@ -74,6 +74,44 @@ fn a_response_that_fits_is_not_split_at_its_correlation_id() {
 }
 
 #[test]
+fn a_correlation_id_that_matches_as_a_size_gets_a_note() {
+    let (hint, response) = (["--response-of", "EndTxn:1"], "00000006 00000000 0030");
+    let line = &json(&hint, response)[0];
+    assert!(
+        line["header"]["correlationId"] == 6 && line["body"]["errorCode"] == 48 && line["guessed"] == true,
+        "{line}"
+    );
+    assert!(explain(&hint, response)[1].contains("they also match as a size"));
+    // A broker that answers in the version before is far more likely than this correlation id.
+    let [tree, notes] = explain(&["--response-of", "Heartbeat:1"], "00000006 00000007 0000");
+    assert!(
+        tree.contains("correlation_id int32 = 7") && notes.contains("if they are the correlation id"),
+        "{tree}{notes}"
+    );
+}
+
+#[test]
+fn another_version_shows_that_there_is_no_size() {
+    let [tree, notes] = explain(&["--response-of", "Produce:9"], "00000007 00000000 18782aaf");
+    assert!(tree.contains("correlation_id int32 = 7") && notes.contains("exactly as version 1 to 8"), "{tree}{notes}");
+}
+
+#[test]
+fn comments_between_arrays_and_dumps_keep_them_apart() {
+    let array = |id: u8| format!("0, 0, 0, 11, 0, 18, 0, 0,\n    0, 0, 0, {id}, 0, 1, 99");
+    let (first, second) = (array(40), array(2));
+    for text in [
+        format!("class T {{\n  // first\n  byte[] a = {{{first}}};\n  // second\n  byte[] b = {{{second}}};\n}}"),
+        format!("a = bytes([\n    {first}])\nb = bytes([\n    {second}])"),
+        "# first\n00000000: 0000 000b 0012 0000 0000 0028 0001 63    ...........(..c\n# second\n0000000b0012000000000002000163"
+            .to_owned(),
+    ] {
+        let ids: Vec<_> = json(&[], &text).iter().map(|line| line["header"]["correlationId"].clone()).collect();
+        assert_eq!(ids, [40, 2], "{text}");
+    }
+}
+
+#[test]
 fn an_assignment_is_only_decoded_if_it_fits_the_consumer_protocol() {
     let response = |assignment: &str| format!("00000009 00000000 0000 {:08x} {assignment}", assignment.len() / 2);
     let hint = ["--response-of", "SyncGroup:3"];

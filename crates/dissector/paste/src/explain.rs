@@ -171,8 +171,9 @@ pub fn explain<'p, 'b>(catalog: &'p Catalog, bytes: &'b [u8], hint: &'b Hint) ->
                     Explained::whole(bytes, Finding::Payload(token), Vec::new())
                 }
                 plan => {
-                    let readings = payloads_as(catalog, bytes, plan, version.is_some());
-                    conclude(catalog, bytes, hint, &with_asked_version_first(rank(catalog, bytes, readings)))
+                    let ranked = rank(catalog, bytes, payloads_as(catalog, bytes, plan, version.is_some()));
+                    let ranked = if version.is_some() { with_asked_version_first(ranked) } else { ranked };
+                    conclude(catalog, bytes, hint, &ranked)
                 }
             },
         });

@@ -18,10 +18,7 @@ pub(super) fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, rank
         return Explained::whole(bytes, Finding::Unknown, remarks::unknown(bytes).into_iter().collect());
     };
     let (reading, _) = decision.winner;
-    if matches!(reading.finding, Finding::Records) {
-        return batches(catalog, bytes, hint, &decision);
-    }
-    if let (Basis::Signature, Form::Misread(protocol)) = (reading.basis, reading.form) {
+    if let (Finding::Unknown, Form::Misread(protocol)) = (reading.finding, reading.form) {
         return Explained::whole(bytes, Finding::Unknown, vec![format!("this looks like {protocol}")]);
     }
     if decision.is_unidentified_body() {
@@ -35,6 +32,9 @@ pub(super) fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, rank
     if decision.is_size_unclear && *hint != Hint::None {
         remarks.push("without the end, it is uncertain whether the first four bytes are a size".to_owned());
     }
+    if decision.is_size_ambiguous {
+        remarks.push(remarks::ambiguous_size(reading).to_owned());
+    }
     // If the user identified the message, the other remarks explain what doesn't match.
     if guessed && (*hint == Hint::None || candidates.len() > 1 || remarks.is_empty()) {
         remarks.push(remarks::guess(&candidates, hint, matches!(finding, Finding::Response(_)), decision.certainty));
@@ -45,19 +45,6 @@ pub(super) fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, rank
     let reason = reason::of_winner(catalog, hint, ranked);
     let stated = faulty_body(catalog, decision.winner);
     Explained { start: reading.start, end: bytes.len(), finding, guessed, candidates, remarks, stated, reason }
-}
-
-/// Explains the bytes as record batches. That is only a guess if their start is unusual, or a message is about as likely.
-fn batches<'p>(catalog: &Catalog, bytes: &[u8], hint: &Hint, decision: &Decision<'_, 'p>) -> Explained<'p> {
-    let mut remarks = vec!["read as record batches, because the bytes start like one".to_owned()];
-    let (_, score) = decision.winner;
-    let guessed = score.is_odd || !decision.rivals.is_empty();
-    let candidates = if guessed { list(catalog, likely(decision)) } else { Vec::new() };
-    if guessed {
-        remarks.push(remarks::guess(&candidates, hint, false, decision.certainty));
-    }
-    let reason = "the bytes start like a batch, and no message is more likely".to_owned();
-    Explained { guessed, candidates, reason, ..Explained::whole(bytes, Finding::Records, remarks) }
 }
 
 /// The layout of a body without a header, if it doesn't fit the version that the user has named.

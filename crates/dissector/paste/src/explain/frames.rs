@@ -122,9 +122,9 @@ impl<'p> Judge<'_, 'p> {
         }
         let sample = || whole_frames(bytes).take(SAMPLE);
         let first = sample().next().map(|frame| frame.bytes).unwrap_or_default();
-        let frames = split::Frames {
+        let frames = split::Split {
             reach_end: reaches_end,
-            fit_hint: sample().all(|frame| self.is_response(frame.bytes)),
+            fit_hint: *self.hint == Hint::None || sample().all(|frame| self.is_response(frame.bytes)),
             are_sequence: sample().any(|frame| self.is_request(frame.bytes) || frame.is_followed_by_next_id()),
             names: self.exact_responses(first, Form::Complete).iter().map(|(_, score)| score.names).max().unwrap_or(0),
         };

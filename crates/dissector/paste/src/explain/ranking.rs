@@ -174,24 +174,45 @@ pub(super) fn rank_candidates<'p>(
     stated: Option<&Stated<'p>>,
 ) -> Vec<Ranked<'p>> {
     admission::retain_admitted(bytes, hint, &mut candidates, stated);
-    with_asked_version_first(in_order(candidates))
+    let ranked = in_order(candidates);
+    if matches!(hint, Hint::ResponseOf(_, Some(_))) { with_asked_version_first(ranked) } else { ranked }
 }
 
 /// Lets the version that was named win, however badly it fits. Other versions only stay if they fit exactly, so that a
-/// note can name them. The best of them shows where the message starts.
+/// note can name them.
 pub(super) fn with_asked_version_first(mut ranked: Vec<Ranked<'_>>) -> Vec<Ranked<'_>> {
-    let is_asked = |(reading, _): &Ranked<'_>| reading.basis != Basis::OtherVersion;
-    ranked.retain(|candidate @ (_, score)| is_asked(candidate) || score.is_exact);
-    let Some((best, _)) = ranked.first() else { return ranked };
-    let starts_like_best =
-        |reading: &Reading<'_>| reading.has_framing_of(best) && reading.has_header() == best.has_header();
-    let with_same_start =
-        ranked.iter().position(|candidate @ (reading, _)| is_asked(candidate) && starts_like_best(reading));
-    let winner = with_same_start.or_else(|| ranked.iter().position(is_asked)).unwrap_or(0);
+    ranked.retain(|(reading, score)| reading.basis != Basis::OtherVersion || score.is_exact);
+    let Some(winner) = asked_winner(&ranked) else { return Vec::new() };
     if let Some(before) = ranked.get_mut(..=winner) {
         before.rotate_right(1);
     }
     ranked
+}
+
+/// The position of the reading in the named version that starts where the message does.
+fn asked_winner(ranked: &[Ranked<'_>]) -> Option<usize> {
+    let is_asked = |reading: &Reading<'_>| reading.basis != Basis::OtherVersion;
+    let (best, best_score) = ranked.first()?;
+    // A size that matches only counts against a reading that fits if another version fits with it.
+    if (!best_score.is_exact || best_score.assumes_mistake)
+        && let Some(exact) = ranked.iter().position(fits_without_size)
+    {
+        return Some(exact);
+    }
+    let has_doubtful_size =
+        best.form == Form::WrongSize || matches!(best.form, Form::Truncated(_)) && !best_score.is_sound;
+    let fitting = ranked.iter().map(|(reading, _)| reading).find(|reading| !is_asked(reading));
+    let guide = if has_doubtful_size { fitting.unwrap_or(best) } else { best };
+    let starts_alike =
+        |reading: &Reading<'_>| reading.has_framing_of(guide) && reading.has_header() == guide.has_header();
+    let with_same_start = ranked.iter().position(|(reading, _)| is_asked(reading) && starts_alike(reading));
+    with_same_start.or_else(|| ranked.iter().position(|(reading, _)| is_asked(reading)))
+}
+
+/// Whether it is a response in the named version that starts with its correlation id, and fits every byte.
+fn fits_without_size((reading, score): &Ranked<'_>) -> bool {
+    let is_unsized_response = reading.form == Form::Unsized && reading.has_header();
+    is_unsized_response && reading.basis != Basis::OtherVersion && score.is_exact && !score.assumes_mistake
 }
 
 fn in_order(mut ranked: Vec<Ranked<'_>>) -> Vec<Ranked<'_>> {

@@ -17,6 +17,9 @@ pub(super) fn without_ranking(finding: &Finding<'_>) -> String {
 pub(super) fn of_winner(catalog: &Catalog, hint: &Hint, ranked: &[Ranked<'_>]) -> String {
     let [(winner, score), others @ ..] = ranked else { return without_ranking(&Finding::Unknown) };
     let source = match hint {
+        _ if matches!(winner.finding, Finding::Records) => {
+            return "the bytes start like a batch, and no message is more likely".to_owned();
+        }
         _ if winner.is_request() => "its header names that API",
         Hint::None => "of all schemas it has the strongest evidence",
         _ => "an option or the request before it names that",

@@ -86,6 +86,9 @@ pub(super) fn remarks(catalog: &Catalog, bytes: &[u8], (reading, score): &Ranked
     }
     let form = match reading.form {
         _ if reading.basis == Basis::Body => Some("fits exactly as a body without a header".to_owned()),
+        _ if matches!(reading.finding, Finding::Records) => {
+            Some("read as record batches, because the bytes start like one".to_owned())
+        }
         Form::DoubledSize => {
             Some("the size occurs twice: the first one counts the second as part of the frame".to_owned())
         }
@@ -116,6 +119,15 @@ pub(super) fn missing_size(bytes: &[u8], (reading, score): &Ranked<'_>) -> Optio
     }
     let size = bytes.len() - reading.start;
     Some(format!("the request has no size; on the wire, it must start with {size} as an int32"))
+}
+
+/// Names the other way to read four bytes that can be both a size and a correlation id.
+pub(super) fn ambiguous_size(winner: &Reading<'_>) -> &'static str {
+    if winner.form == Form::Unsized {
+        "the first four bytes are read as the correlation id; they also match as a size, but then the rest doesn't fit"
+    } else {
+        "the first four bytes are read as the size; if they are the correlation id instead, the rest fits exactly"
+    }
 }
 
 /// Names the versions that fit exactly, if the one that the user or a request has named doesn't.

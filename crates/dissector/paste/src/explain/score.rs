@@ -293,13 +293,14 @@ impl Evidence<'_, '_> {
     /// Weighs bytes that start like a batch.
     fn batches(&mut self) {
         /// The magic, the attributes and the length have possible values.
-        const HEADER: i32 = 20;
+        const HEADER: i32 = 50;
         self.bits += HEADER;
         self.has_checksum = first_batch(self.bytes).is_some_and(|batch| batch.crc_valid);
         let whole: usize = BatchInfo::batches(self.bytes).map(|(_, batch)| batch.len()).sum();
         // Few logs have more than four billion records, but a size or a correlation id would read as such an offset.
         let has_usual_offset = self.bytes.starts_with(&[0; 4]);
-        if !self.has_checksum && whole != self.bytes.len() && !has_usual_offset {
+        self.is_cut = whole < self.bytes.len();
+        if !self.has_checksum && self.is_cut && !has_usual_offset {
             self.add(-CONTRADICTION);
         }
     }

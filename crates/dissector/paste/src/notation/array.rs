@@ -68,29 +68,45 @@ pub(super) fn json_values(text: &str) -> impl Iterator<Item = Range<usize>> {
     })
 }
 
-/// Counts the open brackets in a part of a text that grows, and reads each piece only once.
+/// Follows the brackets in a part of a text that grows, and reads each piece only once.
 #[derive(Debug, Default)]
-pub(super) struct OpenBrackets {
+pub(super) struct OpenArray {
     read: Range<usize>,
-    count: usize,
+    brackets: usize,
+    /// The last word is a number, or a bracket has just opened. Classes and functions have brackets too.
+    is_among_numbers: bool,
 }
 
-impl OpenBrackets {
-    /// Whether a bracket is open at the end of the part.
-    pub(super) fn any_in(&mut self, text: &str, part: Range<usize>) -> bool {
+impl OpenArray {
+    /// Whether the part ends within an array of numbers.
+    pub(super) fn continues_after(&mut self, text: &str, part: Range<usize>) -> bool {
         if part.start != self.read.start {
-            *self = Self { read: part.start..part.start, count: 0 };
+            *self = Self { read: part.start..part.start, ..Self::default() };
         }
-        for token in Tokens::new(slice(text, self.read.end..part.end)) {
+        let piece = slice(text, self.read.end..part.end);
+        for token in Tokens::new(piece) {
             match token.kind {
-                TokenKind::Open('[' | '{' | '(') => self.count += 1,
-                TokenKind::Close(']' | '}' | ')') => self.count = self.count.saturating_sub(1),
-                _ => {}
+                TokenKind::Open('[' | '{' | '(') => {
+                    self.brackets += 1;
+                    self.is_among_numbers = true;
+                }
+                TokenKind::Close(']' | '}' | ')') => {
+                    self.brackets = self.brackets.saturating_sub(1);
+                    self.is_among_numbers = false;
+                }
+                TokenKind::Comma | TokenKind::Cast => {}
+                _ => self.is_among_numbers = number(slice(piece, token.start..token.end)).is_some(),
             }
         }
         self.read = part;
-        self.count > 0
+        self.brackets > 0 && self.is_among_numbers
     }
+}
+
+/// Whether a line closes an array that an earlier one has opened.
+pub(super) fn is_last_line(line: &str) -> bool {
+    let code = line.trim_end_matches(|c| is_space(c) || matches!(c, ';' | ',' | ')'));
+    code.ends_with([']', '}']) && !code.contains(['[', '{'])
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

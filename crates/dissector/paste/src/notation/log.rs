@@ -1,6 +1,6 @@
 //! Splits text that contains several dumps, such as a log.
 
-use super::array::{OpenBrackets, comment, json_values};
+use super::array::{OpenArray, comment, is_last_line, json_values};
 use super::escapes::starts_with_bytes;
 use super::frames::{frame_length, is_chain, starts_with_size};
 use super::join::join_frames;
@@ -197,14 +197,14 @@ fn starts_like_message(bytes: &[u8], format: PasteFormat, missing: Option<usize>
 }
 
 /// Splits a log into dumps. A new one starts after prose or an array, with a log prefix, a quote or a comment outside of
-/// brackets, or when offsets start again at 0. `reads_json` is false within JSON, which could otherwise be nested without end.
+/// arrays, or when offsets start again at 0. `reads_json` is false within JSON, which could otherwise be nested without end.
 fn split(text: &str, reads_json: bool) -> Log {
     let mut log = Log::of(Vec::new());
     let (mut start, mut has_rows, mut has_zeros) = (0, false, false);
     let (mut is_data, mut is_wrapped) = (false, false);
     // Messages start with zeros, but their further lines needn't have any.
     let mut follows_piece = false;
-    let mut brackets = OpenBrackets::default();
+    let mut array = OpenArray::default();
     let (mut comment_end, mut was_closing) = (0, false);
     for line in lines(text, 0..text.len()) {
         if is_border(line.text) || line.start < comment_end {
@@ -212,7 +212,7 @@ fn split(text: &str, reads_json: bool) -> Log {
         }
         let rest = suffix(line.text, margin(line.text));
         let rest_start = line.start + margin(line.text);
-        if comment(rest).is_some() && brackets.any_in(text, start..line.start) {
+        if comment(rest).is_some() && !has_rows && array.continues_after(text, start..line.start) {
             comment_end = rest_start + comment(suffix(text, rest_start)).unwrap_or(0);
             continue;
         }
@@ -225,8 +225,7 @@ fn split(text: &str, reads_json: bool) -> Log {
         let continues_base64 =
             is_wrapped && !rest.trim_end().contains(is_space) && rest.trim_end().len().is_multiple_of(4);
         is_wrapped = base64::is_full_line(rest.trim_end());
-        let follows_array = std::mem::replace(&mut was_closing, rest.starts_with(['}', ']']))
-            && !brackets.any_in(text, start..line.start);
+        let follows_array = std::mem::replace(&mut was_closing, row.is_none() && is_last_line(rest));
         let starts_part = match &row {
             None if follows_array => true,
             None if continues_base64 => false,

@@ -4,7 +4,9 @@ use std::collections::HashSet;
 
 use kafkascope_protocol::protocol::{Catalog, Plan};
 
-use super::{CLOSE, Kind, Ranked, fits_as_asked, is_cut_request, is_doubtful_produce, is_empty_produce};
+use super::{
+    CLOSE, Kind, Ranked, fits_as_asked, fits_without_size, is_cut_request, is_doubtful_produce, is_empty_produce,
+};
 use crate::explain::readings::{Basis, Form};
 use crate::explain::{Finding, Hint};
 
@@ -30,6 +32,8 @@ pub(in crate::explain) struct Decision<'r, 'p> {
     pub(in crate::explain) certainty: Certainty,
     /// The end is missing, so nothing proves whether the first four bytes are a size.
     pub(in crate::explain) is_size_unclear: bool,
+    /// The first four bytes match as a size, but the version that was named only fits if they are the correlation id.
+    pub(in crate::explain) is_size_ambiguous: bool,
 }
 
 impl<'r, 'p> Decision<'r, 'p> {
@@ -41,7 +45,12 @@ impl<'r, 'p> Decision<'r, 'p> {
         let others: Vec<_> = others.iter().filter(|(_, other)| seen.insert(other.fields)).collect();
         let rivals: Vec<_> = others.iter().copied().filter(|other| is_rival(winner, other)).collect();
         let is_size_unclear = others.iter().any(|other| disputes_size(winner, other));
-        let is_contested = is_size_unclear || others.iter().any(|other| disputes_version(winner, other));
+        let is_size_ambiguous = matches!(hint, Hint::ResponseOf(_, Some(_)))
+            && ranked.iter().any(|(reading, _)| reading.form == Form::Complete)
+            && ranked.iter().any(fits_without_size)
+            && (fits_without_size(winner) || !score.is_exact);
+        let is_contested =
+            is_size_unclear || is_size_ambiguous || others.iter().any(|other| disputes_version(winner, other));
         let certainty = if !rivals.is_empty() || *hint == Hint::None && has_little_evidence(winner) {
             Certainty::Unsure
         } else if is_contested || !is_as_stated(catalog, hint, winner) {
@@ -49,7 +58,7 @@ impl<'r, 'p> Decision<'r, 'p> {
         } else {
             Certainty::Sure
         };
-        Some(Self { winner, rivals, certainty, is_size_unclear })
+        Some(Self { winner, rivals, certainty, is_size_unclear, is_size_ambiguous })
     }
 
     /// Whether the winner is a body, but might as well be that of another message.
@@ -124,7 +133,10 @@ fn has_little_evidence(winner @ (reading, score): &Ranked<'_>) -> bool {
 /// Whether a reading is as its header or the user says: the bytes match, only their end is missing, or nothing is left to
 /// guess.
 fn is_as_stated(catalog: &Catalog, hint: &Hint, ranked @ (reading, score): &Ranked<'_>) -> bool {
-    // Only requests state what they are.
+    if matches!(reading.finding, Finding::Records) {
+        return !score.is_odd;
+    }
+    // Of messages, only requests state what they are.
     if *hint == Hint::None && !reading.is_request() || reading.basis.is_restored_header() {
         return false;
     }

@@ -4,7 +4,7 @@ use super::Ranked;
 use crate::explain::readings::Basis;
 
 /// What speaks for reading the bytes as several frames.
-pub(in crate::explain) struct Frames {
+pub(in crate::explain) struct Split {
     /// They end with the bytes.
     pub(in crate::explain) reach_end: bool,
     /// The first ones fit the hint exactly.
@@ -16,7 +16,7 @@ pub(in crate::explain) struct Frames {
 }
 
 /// Whether a response that fits all bytes exactly wins against the frames.
-pub(in crate::explain) fn outranks_frames((whole, score): &Ranked<'_>, frames: &Frames) -> bool {
+pub(in crate::explain) fn outranks_frames((whole, score): &Ranked<'_>, frames: &Split) -> bool {
     match whole.basis {
         Basis::OtherVersion => false,
         Basis::Api | Basis::AskedVersion if !frames.fit_hint => true,
