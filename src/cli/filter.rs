@@ -146,6 +146,7 @@ Conditions:
   Compare with = < <= > >=, contains, matches, or `in {a, b}` and `in {1..5}`. A name alone asks for any value.
   a!=b means `not a=b`, so it also matches where the field is absent. Combine conditions with not, and, or and
   parentheses; `and` precedes `or`, and can be left out.
+  In a record, text that is a decimal number counts as that number for < <= > >= and ranges, but not for =.
   A time stands for a period: time>10:00 starts at 10:01, and time>=10:00 includes that minute.
 
 What a filter selects:
