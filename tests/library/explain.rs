@@ -142,10 +142,10 @@ fn answers_are_right_or_marked_as_guesses() {
 
 /// The versions that a note names as those that would fit.
 fn named_versions(remark: &str) -> Vec<i16> {
-    let Some((_, list)) = remark.split_once("would fit exactly as version ") else { return Vec::new() };
-    match list.split_once(" to ") {
+    let Some((_, versions)) = remark.split_once("would fit exactly as version ") else { return Vec::new() };
+    match versions.split_once(" to ") {
         Some((first, last)) => (first.parse().unwrap()..=last.parse().unwrap()).collect(),
-        None => list.split(" or ").map(|version| version.parse().unwrap()).collect(),
+        None => versions.split(" or ").map(|version| version.parse().unwrap()).collect(),
     }
 }
 

@@ -11,6 +11,9 @@ use tempfile::TempDir;
 use super::{NO_NUMBERS, ORDERINGS, Quarters, holds, spelling};
 use crate::kafkascope;
 
+/// A field, the rule for `--decode`, and how a record gets something there.
+type Place<T> = (&'static str, Option<&'static str>, fn(T) -> Record);
+
 /// A capture with a request for each record.
 struct Requests(TempDir);
 
@@ -93,7 +96,7 @@ fn assert_ordered(field: &str, rule: Option<&str>, records: Vec<(Record, Option<
 
 #[test]
 fn text_counts_as_its_number_in_each_place() {
-    let places: [(&str, Option<&str>, fn(String) -> Record); 9] = [
+    let places: [Place<String>; 9] = [
         ("records.key", None, key),
         ("records.value", None, value),
         ("value", None, value),
@@ -117,7 +120,7 @@ fn text_counts_as_its_number_in_each_place() {
 
 #[test]
 fn numbers_are_in_order_in_each_format() {
-    let places: [(&str, Option<&str>, fn(Quarters) -> Record); 7] = [
+    let places: [Place<Quarters>; 7] = [
         ("value.x", None, |number| value(format!(r#"{{"x": {}}}"#, number.integer()))),
         ("value.x", None, |number| value(format!(r#"{{"x": {}.0e-1}}"#, 10 * number.integer()))),
         ("records.key", Some("t:key=long"), |number| key(number.integer().to_be_bytes())),

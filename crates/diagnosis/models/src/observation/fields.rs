@@ -22,6 +22,8 @@ pub enum Field {
     Instance,
     /// A member in the list that the leader of a group gets.
     Peer,
+    /// The id of the member that leads a classic group.
+    GroupLeader,
     /// The `group.instance.id` of such a member.
     PeerInstance,
     /// The leader is a static member that has restarted, and the assignment stays.
@@ -249,6 +251,7 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("JoinGroupRequest", "reason", Field::Reason),
     ("JoinGroupResponse", "generationId", Field::Generation),
     ("JoinGroupResponse", "protocolName", Field::ProtocolName),
+    ("JoinGroupResponse", "leader", Field::GroupLeader),
     ("JoinGroupResponse", "members.memberId", Field::Peer),
     ("JoinGroupResponse", "members.groupInstanceId", Field::PeerInstance),
     ("JoinGroupResponse", "skipAssignment", Field::SkipAssignment),

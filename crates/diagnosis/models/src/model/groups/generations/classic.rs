@@ -277,13 +277,14 @@ impl Round {
     /// Whether a JoinGroup response can't be one that a stable group gives: to a static member that takes the place of
     /// its predecessor, or to a follower that rejoins with the same subscription.
     fn is_shown_by(&self, member: &Enrolled, answer: &Answer<'_, '_>) -> bool {
-        let leads = answer.response.has(Field::Peer);
         let asks_for_id = answer.request.top().name(Field::Member).is_none();
         if asks_for_id && answer.static_id().is_some() {
             // Since KIP-814, a leader that restarts gets the list of members too, and is told to skip the assignment.
             let keeps_assignment = answer.response.top().int(Field::SkipAssignment).is_some_and(|skips| skips != 0);
-            return leads && !keeps_assignment;
+            return answer.response.has(Field::Peer) && !keeps_assignment;
         }
+        let leads =
+            answer.response.has(Field::Peer) || answer.response.top().name(Field::GroupLeader) == Some(member.id);
         let is_new = member.entered == Some(member.generation);
         let has_other_sign = self.joined > 1 || self.first.is_some_and(|first| first.message < answer.request.index);
         let has_waited = answer.response.time - answer.request.time > MAX_OVERTAKING;
