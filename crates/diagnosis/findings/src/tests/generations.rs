@@ -328,6 +328,20 @@ fn a_join_only_begins_an_epoch_if_the_one_before_was_the_latest() {
 }
 
 #[test]
+fn a_join_that_may_have_been_put_off_is_no_change_of_topics() {
+    let mut it = Scenario::new();
+    A.beat(&mut it, [2, 2], None, Some(&[0, 1, 2]));
+    C.beat(&mut it, [0, 3], Some("orders"), Some(&[]));
+    A.beat(&mut it, [2, 3], None, None);
+    B.beat(&mut it, [3, 3], None, Some(&[3, 4]));
+    A.beat(&mut it, [3, 3], None, Some(&[0, 1]));
+    A.beat(&mut it, [3, 4], None, None);
+    B.beat(&mut it, [3, 4], None, None);
+    C.beat(&mut it, [3, 4], None, Some(&[2]));
+    assert!(last(&it).ends_with("-, -"), "{}", last(&it));
+}
+
+#[test]
 fn a_join_does_not_begin_a_rebalance_that_was_under_way() {
     for (previous, expected) in [(3, "member joined, b"), (2, "-, -")] {
         let mut it = Scenario::new();

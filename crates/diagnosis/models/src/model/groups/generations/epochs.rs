@@ -26,7 +26,9 @@ use crate::observation::{Field, Observation, Symbol};
 
 /// The epoch that the first member of a group gets. It is 1 in the first releases with these protocols.
 const FIRST_EPOCH: i64 = 2;
-/// The coordinator puts off an assignment for a second after the last one (KIP-1263). This is a margin over that.
+/// The coordinator puts off an assignment for this long after the last one (KIP-1263).
+const ASSIGNMENT_INTERVAL: Duration = Duration::SECOND;
+/// That interval, and a margin for the time that a request waits in the broker.
 const MAX_DEFERRAL: Duration = Duration::from_seconds(2);
 /// A member that has missed so many heartbeats may have timed out. The session timeout isn't on the wire.
 const MISSED_HEARTBEATS: i64 = 2;
@@ -60,8 +62,9 @@ struct CurrentEpoch {
     first_revocation: Option<Heartbeat>,
     /// The last heartbeat that found no later epoch, and came too late for its assignment to be put off.
     last_quiet: Option<Time>,
-    /// A member from before the capture has sent its subscription, which may be a new one.
-    may_have_resubscribed: bool,
+    /// A captured request may have raised the epoch although it counts as no trigger: a join that was taken for the cause
+    /// of this epoch, or the subscription of a member from before the capture.
+    may_hide_trigger: bool,
     /// It is from before the capture, and its members may only keep it while they give up partitions for a later one.
     may_be_outdated: bool,
 }
@@ -263,7 +266,7 @@ impl Epochs {
         member.renew_session(answer);
         if let Some(hash) = subscription(answer.request) {
             let is_first_seen = member.subscription.replace(hash).is_none();
-            self.current.may_have_resubscribed |= is_first_seen && answer.requested() != JOIN_EPOCH;
+            self.current.may_hide_trigger |= is_first_seen && answer.requested() != JOIN_EPOCH;
             self.holdings.subscribed = subscribed_topics(answer.request).collect();
         }
         member
@@ -306,7 +309,9 @@ impl Epochs {
     fn follow(&mut self, state: &mut State, answer: &mut Answer<'_, '_>, steps: usize) {
         if matches!(self.rounds.last(), Some(Round { guess: Guess::FirstJoin(None), .. })) {
             // It is unknown whether the members that have joined were put off, or began the previous epoch.
+            let waiting = state.triggers.len();
             state.triggers.drop_answered();
+            self.current.may_hide_trigger |= state.triggers.len() < waiting;
             self.rounds.clear();
         }
         let spent_triggers = std::mem::take(&mut self.spent_triggers);
@@ -319,6 +324,7 @@ impl Epochs {
         let seemed_empty = replaces_silent || (spent_triggers > 0 && unexplained == 0);
 
         let before = std::mem::take(&mut self.current);
+        self.current.may_hide_trigger = before.may_be_outdated && !triggers.is_empty();
         // With several steps, the revocation may have been for an epoch in between.
         let first_sign = match before.first_revocation {
             Some(revocation) if steps == 1 => revocation,
@@ -335,7 +341,7 @@ impl Epochs {
             (None, Some(silent), _) => {
                 Guess::Timeout { silent, start: before.last_quiet.map_or(Start::Unknown, Start::NotBefore) }
             }
-            (None, None, Some(partitions)) if !before.may_have_resubscribed => Guess::TopicChange { partitions, start },
+            (None, None, Some(partitions)) if !before.may_hide_trigger => Guess::TopicChange { partitions, start },
             _ => Guess::None,
         };
         if unexplained > 0 && silent.is_none() && awaited_from.is_none() {
@@ -458,9 +464,8 @@ impl Epochs {
             }
             Difference::None if !member.is_revoking && is_heartbeat(answer.request.key) => {
                 self.current.may_be_outdated = false;
-                let acted_on = answer.request.time - MAX_DEFERRAL;
-                state.triggers.drop_requests_until(acted_on);
-                if state.since < acted_on {
+                state.triggers.drop_requests_until(answer.request.time - MAX_DEFERRAL);
+                if answer.request.time - state.since > ASSIGNMENT_INTERVAL {
                     self.current.last_quiet = Some(answer.request.time);
                 }
             }
