@@ -225,7 +225,7 @@ class Comparison:
         delays = [delay for delay in delays if contains(self.period, Range(delay.sent, delay.answered))]
         for row in self.table("broker"):
             own = [delay for delay in delays if delay.broker == row["broker"]]
-            least = max((delay.least_ms for delay in own), default=0)
+            least = max((delay.least_ms for delay in own if delay.previous >= self.period.low), default=0)
             most = max([SLOW_MS, *(delay.most_ms for delay in own)])
             # The manual promises 1 %.
             self.figure("broker", row["broker"], row, "max_ms", Range(0.99 * least - 1, 1.01 * most + 1))

@@ -44,6 +44,8 @@ class Delay(NamedTuple):
     least_ms: float
     most_ms: float
     throttle_ms: int
+    # When the request before it on its connection was sent. Without that, no capture shows whether it had to wait.
+    previous: float = math.inf
 
 
 @dataclasses.dataclass
@@ -213,6 +215,7 @@ def delays(logs: Logs) -> Iterator[Delay]:
     """Yields how long each request took without the waits that were intended."""
     # When each connection could go on after its previous response and throttle.
     free: dict[tuple[str, str], Range] = {}
+    last_sent: dict[tuple[str, str], float] = {}
     for request in logs.requests:
         entry = request.entry
         connection = (request.source, request.broker)
@@ -229,4 +232,6 @@ def delays(logs: Logs) -> Iterator[Delay]:
         remaining = max(throttle - entry["responseQueueTimeMs"] - entry["sendTimeMs"], 0)
         free[connection] = Range(request.answered + remaining / 1000, request.answered + throttle / 1000)
         host = request.source.partition(":")[0]
-        yield Delay(request.broker, host, request.api, request.sent, request.answered, least, most, throttle)
+        previous = last_sent.get(connection, request.sent)
+        last_sent[connection] = request.sent
+        yield Delay(request.broker, host, request.api, request.sent, request.answered, least, most, throttle, previous)
