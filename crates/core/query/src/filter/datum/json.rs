@@ -205,7 +205,8 @@ mod tests {
             let mut text: Vec<char> = sample.chars().collect();
             let start = random.usize(1..text.len());
             let end = text.len().min(start + random.usize(..3));
-            text.splice(start..end, random.choice(&alphabet).copied().filter(|_| random.bool()));
+            let inserted = if random.bool() { random.choice(&alphabet).copied() } else { None };
+            text.splice(start..end, inserted);
             let text = String::from_iter(text);
             let found = steps(&text, &[b".a.b"]).map(|steps| {
                 let texts =
