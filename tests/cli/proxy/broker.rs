@@ -109,6 +109,7 @@ impl Authority {
         pem("PRIVATE KEY", &key) + &pem("CERTIFICATE", &certificate)
     }
 
+    #[expect(deprecated, reason = "the product uses the provider ring")]
     pub(super) fn server(&self, host: &str, until: i32, requires_certificate: bool) -> Arc<ServerConfig> {
         let (certificate, key) = self.issue(host, until);
         let mut roots = RootCertStore::empty();

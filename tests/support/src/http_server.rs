@@ -31,6 +31,7 @@ impl Server {
         let certificate = identity.cert.der().clone();
         let pem =
             format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", STANDARD.encode(&certificate));
+        #[expect(deprecated, reason = "the product uses the provider ring")]
         let config = ServerConfig::builder().with_no_client_auth().with_single_cert(vec![certificate], key).unwrap();
         (Self::with(Some(Arc::new(config)), script), pem)
     }

@@ -20,6 +20,7 @@ pub fn client_config(
     host: &str,
     versions: &[&'static SupportedProtocolVersion],
 ) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, Error> {
+    #[expect(deprecated, reason = "the provider with post-quantum algorithms needs cmake on some systems")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let verifier = Verifier { trust, host: host.to_owned(), algorithms: provider.signature_verification_algorithms };
     let builder = ClientConfig::builder_with_provider(provider).with_protocol_versions(versions)?;

@@ -1,4 +1,5 @@
 //! Compares the verifier with OpenSSL and Java on generated chains. See `tests/data/chains/README.md`.
+#![expect(deprecated, reason = "the product uses the provider ring")]
 
 mod chain;
 

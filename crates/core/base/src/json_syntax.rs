@@ -12,7 +12,7 @@ pub fn is_json(text: &str) -> bool {
 fn after_value(mut rest: &[u8]) -> Option<&[u8]> {
     // The closing brackets of the open containers. Each value needs the innermost one, so it is kept apart.
     let mut innermost = None;
-    let mut outer = SmallVec::<[u8; 32]>::new();
+    let mut outer = SmallVec::<u8, 32>::new();
     loop {
         if innermost == Some(b'}') {
             rest = trimmed(after_string(trimmed(rest).strip_prefix(b"\"")?)?).strip_prefix(b":")?;

@@ -192,7 +192,7 @@ fn push_span(out: &mut Vec<u8>, span: Span) {
     }
     // An offset has at least four digits.
     let digit = |place: u32| hex_digit((span.start >> (4 * place)) as u8);
-    let places = (u32::BITS - span.start.leading_zeros()).div_ceil(4);
+    let places = span.start.bit_width().div_ceil(4);
     for place in (4..places).rev() {
         out.push(digit(place));
     }

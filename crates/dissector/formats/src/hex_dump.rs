@@ -50,7 +50,7 @@ pub fn write_dump(
     const TEXT: usize = HEX + 3 * ROW + 2;
 
     let last_offset = bytes.len().saturating_sub(1) as u32;
-    let digits = (u32::BITS - last_offset.leading_zeros()).div_ceil(4).max(4) as usize;
+    let digits = last_offset.bit_width().div_ceil(4).max(4) as usize;
     let dumped_bytes = &*DUMPED_BYTES;
     for (row, start) in bytes.chunks(ROW).zip((0_u32..).step_by(ROW)) {
         let mut line = [b' '; TEXT + ROW + 1];

@@ -1,4 +1,5 @@
 //! Tests connections against scripted servers.
+#![expect(deprecated, reason = "the product uses the provider ring")]
 
 use std::net::TcpListener;
 

@@ -11,7 +11,7 @@ const CUT_BATCH: u32 = 12;
 
 /// The cost of a number in a field.
 pub fn number(field: Option<&Field>, ty: Type, value: i64) -> Option<u32> {
-    let bits = |number: u64| u64::BITS - number.leading_zeros();
+    let bits = |number: u64| number.bit_width();
     match value {
         0 | 1 if ty == Type::Bool => Some(1),
         _ if ty == Type::Bool => None,

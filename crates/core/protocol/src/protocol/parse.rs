@@ -147,7 +147,7 @@ impl<'a> Parser<'a> {
                 && let Some(similar) = known.iter().find(is_similar)
             {
                 let problem = format!("unknown attribute {name:?}; did you mean {similar:?}?");
-                return Err(self.error(property.range, problem));
+                return Err(self.error(property.range(), problem));
             }
         }
         Ok(())
@@ -223,11 +223,11 @@ impl<'a> Parser<'a> {
             };
             let range = VersionRange::parse(entry.name.as_str().trim()).filter(|range| !range.is_empty());
             let (Some(range), Some(header)) = (range, header.filter(|header: &i16| *header >= 0)) else {
-                return Err(self.error(entry.range, expected()));
+                return Err(self.error(entry.range(), expected()));
             };
             if let Some((other, _)) = versions.iter().find(|(other, _)| !other.intersect(range).is_empty()) {
                 let problem = format!("headerVersions has two header versions for {}", other.intersect(range));
-                return Err(self.error(entry.range, problem));
+                return Err(self.error(entry.range(), problem));
             }
             versions.push((range, header));
         }
@@ -238,7 +238,7 @@ impl<'a> Parser<'a> {
     fn unknown_attributes(&self, object: &Object<'a>) -> Vec<SchemaError> {
         let unknown = object.properties.iter().filter(|property| !MESSAGE_ATTRIBUTES.contains(&property.name.as_str()));
         let error = |property: &ObjectProp<'a>| {
-            self.error(property.range, format!("ignoring unknown attribute {:?}", property.name.as_str()))
+            self.error(property.range(), format!("ignoring unknown attribute {:?}", property.name.as_str()))
         };
         unknown.take(MAX_UNKNOWN).map(error).collect()
     }
@@ -269,7 +269,7 @@ impl<'a> Parser<'a> {
         }
         if let (Some(property), None, false) = (object.get("tag"), object.get("taggedVersions"), self.is_protobuf) {
             let problem = "\"tag\" requires \"taggedVersions\", such as \"1+\"";
-            return Err(self.error(property.range, problem));
+            return Err(self.error(property.range(), problem));
         }
         let ty = self.ty(object)?;
         Ok(SchemaField {

@@ -66,13 +66,13 @@ pub struct DatumMatcher<'e> {
     targets: &'e [Target],
     part: RecordPart,
     /// Of the current value, like [`Target::path`]. Elements have that of their array.
-    path: SmallVec<[u8; 64]>,
+    path: SmallVec<u8, 64>,
     /// For each open container: the length of its path, the number of containers in it, and its kind.
-    open: SmallVec<[(usize, i64, Container); 4]>,
+    open: SmallVec<(usize, i64, Container), 4>,
     /// The open branches of unions: the length of their path, and their name after a dot.
     branches: Vec<(usize, String)>,
     /// The text of a date or time, if the next scalar is its number.
-    time: Option<SmallVec<[u8; 32]>>,
+    time: Option<SmallVec<u8, 32>>,
 }
 
 impl<'e> DatumMatcher<'e> {
@@ -170,7 +170,7 @@ impl Sink for DatumMatcher<'_> {
         self.time = None;
         self.path.truncate(self.open.last().map_or(0, |(length, ..)| *length));
         self.path.push(b'.');
-        self.path.extend_from_slice(match name {
+        self.path.extend_from_slice_copy(match name {
             Name::Field(field) => field.name.as_bytes(),
             Name::Key(key) => key,
         });

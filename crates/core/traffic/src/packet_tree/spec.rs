@@ -129,7 +129,7 @@ impl Spec {
 }
 
 fn write_hex_number(out: &mut String, number: u64, min_digits: u32) {
-    let digits = (u64::BITS - number.leading_zeros()).div_ceil(4).max(min_digits).max(1);
+    let digits = number.bit_width().div_ceil(4).max(min_digits).max(1);
     out.push_str("0x");
     out.extend((0..digits).rev().map(|place| char::from(hex_digit((number >> (4 * place)) as u8))));
 }

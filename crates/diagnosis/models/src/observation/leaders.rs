@@ -48,8 +48,8 @@ pub(crate) struct Led {
     pub leader: Option<i64>,
     pub epoch: Option<i32>,
     /// Sorted. Empty if the message doesn't have them.
-    pub in_sync: SmallVec<[i32; 4]>,
-    pub replicas: SmallVec<[i32; 4]>,
+    pub in_sync: SmallVec<i32, 4>,
+    pub replicas: SmallVec<i32, 4>,
     pub error: i16,
 }
 

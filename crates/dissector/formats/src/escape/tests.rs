@@ -124,7 +124,7 @@ fn uris_consist_of_the_path() {
         let source = uri(Path::new(&text));
         let parsed = fluent_uri::UriRef::parse(&*source).unwrap();
         assert_eq!(parsed.path().as_str(), source);
-        assert_eq!(Path::new(&*parsed.path().decode().into_string().unwrap()), Path::new(&text));
+        assert_eq!(Path::new(&*parsed.path().decode().to_string().unwrap()), Path::new(&text));
     }
 }
 

@@ -90,7 +90,7 @@ impl SecretSet {
             self.add_part(secret);
             return;
         }
-        secret.chunks_exact(MAX_PART).for_each(|part| self.add_part(part));
+        secret.as_chunks::<MAX_PART>().0.iter().for_each(|part| self.add_part(part));
         self.add_part(secret.last_chunk::<MAX_PART>().map_or(secret, |part| part));
     }
 

@@ -167,8 +167,8 @@ fn names_forms_of_codecs_that_kafka_refuses() {
         (1, zlib[2..zlib.len() - 4].to_vec(), "compression", "raw deflate"),
         (1, zlib, "compression", "zlib"),
         (2, snappy.into_inner().unwrap(), "compression", "framing format"),
-        (3, lz4_flex::compress(&plain), "compression", "are a raw LZ4 block"),
-        (3, lz4_flex::compress_prepend_size(&plain), "compression", "a size and"),
+        (3, lz4_flex::block::compress(&plain), "compression", "are a raw LZ4 block"),
+        (3, lz4_flex::block::compress_prepend_size(&plain), "compression", "a size and"),
     ] {
         has(&with_data(&batch, codec, &data), PRODUCE, rule, 61..61 + data.len(), text);
     }

@@ -13,7 +13,7 @@ use smallvec::SmallVec;
 const MAX_COMPARED: usize = 64;
 
 /// What is left of the wanted paths, such as `.items.sku`. An empty one wants the current value.
-pub(super) type Paths<'p> = SmallVec<[&'p [u8]; 2]>;
+pub(super) type Paths<'p> = SmallVec<&'p [u8], 2>;
 
 /// One step through the wanted parts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,7 +27,7 @@ pub(super) enum Step<'t> {
     Replaced,
 }
 
-type Steps<'t> = SmallVec<[Step<'t>; 8]>;
+type Steps<'t> = SmallVec<Step<'t>, 8>;
 
 /// The steps through an object or array. `None` if the text is invalid.
 pub(super) fn steps<'t>(text: &'t str, paths: &[&[u8]]) -> Option<Steps<'t>> {
@@ -100,7 +100,7 @@ impl<'t> Visitor<'t> for Wanted<'_, 't> {
 
     fn visit_map<A: MapAccess<'t>>(self, mut members: A) -> Result<(), A::Error> {
         self.steps.push(Step::Open(Container::Object));
-        let mut found = SmallVec::<[Range<usize>; 4]>::new();
+        let mut found = SmallVec::<Range<usize>, 4>::new();
         while let Some(name) = members.next_key_seed(Text)? {
             let paths = self.paths_after(&name);
             if paths.is_empty() {
@@ -191,7 +191,7 @@ mod tests {
         match (value, names) {
             (_, []) => vec![value.clone()],
             (Value::Array(elements), _) => elements.iter().flat_map(|element| values_at(element, names)).collect(),
-            (_, [name, rest @ ..]) => value.get(name).map(|member| values_at(member, rest)).unwrap_or_default(),
+            (_, [name, rest @ ..]) => value.get(name).map_or_default(|member| values_at(member, rest)),
         }
     }
 

@@ -65,7 +65,7 @@ fn names_what_changed_a_capture() {
 #[test]
 fn names_the_command_for_other_files() {
     for (bytes, command) in [
-        (&[&[b'a'][..], &[0; 256], b"ustar\0"].concat()[..], "tar -xf"),
+        (&[&b"a"[..], &[0; 256], b"ustar\0"].concat()[..], "tar -xf"),
         (b"\0\0\0\0\0\0\0\x07\0\0\x01\xe5\0\0\0\0\x02\xf6\xf5\x63\x99\0\x01", "explain --as record-batch"),
         (b"\0\0\0\x0d\0\x12\0\x02\0\0\0\0\0\x03kjs", "explain -r"),
         (b"\t0x0000:  4500 003c c11e 4000 4006 7b9b 7f00 0001  E..<..@.@.{.....\n", "explain -r"),

@@ -150,7 +150,7 @@ impl Writes {
     /// Adds the outcome of a Produce request.
     pub(in crate::model) fn exchange(&mut self, exchange: &Exchange<Observation<'_>>) {
         let Some(request) = exchange.request() else { return };
-        let mut answers: SmallVec<[_; 4]> = exchange.response().into_iter().flat_map(Observation::partitions).collect();
+        let mut answers: SmallVec<_, 4> = exchange.response().into_iter().flat_map(Observation::partitions).collect();
         answers.sort_by_key(|(_, place)| *place);
         for (row, place) in request.partitions() {
             self.settle(exchange, request, row, place, find_answer(&answers, place));

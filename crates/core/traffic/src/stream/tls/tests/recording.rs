@@ -1,4 +1,5 @@
 //! TLS connections recorded with rustls.
+#![expect(deprecated, reason = "the product uses the provider ring")]
 
 use std::fmt::Write as _;
 use std::io::{Read, Write};
