@@ -14,7 +14,7 @@ defaults:
     shell: bash
 
 env:
-  RUSTUP_TOOLCHAIN: "1.95"
+  RUSTUP_TOOLCHAIN: "1.100"
   DEBIAN_MAINTAINER: ${{ vars.DEBIAN_MAINTAINER }}
 
 jobs:
@@ -90,7 +90,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
       # maturin and cargo-deb pack every file whose name starts with LICENSE.
       - uses: actions/download-artifact@v7

@@ -19,7 +19,7 @@ defaults:
 
 env:
   # The `rust-version` of Cargo.toml. Newer releases have more lints.
-  RUSTUP_TOOLCHAIN: "1.95"
+  RUSTUP_TOOLCHAIN: "1.100"
 
 jobs:
   linux:
@@ -34,6 +34,16 @@ jobs:
         with:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update --component clippy,rustfmt
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "26"
       # The scripts would get them with micromamba, but the runner only has conda. The environment's other programs stay off
       # the PATH.
       - name: Install cargo-deny and actionlint

@@ -30,17 +30,17 @@ class Printed:
     is_upper_bound: bool = False
 
     @classmethod
-    def count(cls, value: int, *, is_exact: bool = True) -> "Printed":
+    def count(cls, value: int, *, is_exact: bool = True) -> Printed:
         """Stands for one whole number."""
         return cls(value, value, not is_exact)
 
     @classmethod
-    def seconds(cls, value: float) -> "Printed":
+    def seconds(cls, value: float) -> Printed:
         """Stands for a time that isn't rounded."""
         return cls(value - TIME_RESOLUTION, value + TIME_RESOLUTION)
 
     @classmethod
-    def parse(cls, text: str) -> "Printed":
+    def parse(cls, text: str) -> Printed:
         """Reads a QUANTITY. The last digit of one with a unit may be rounded or cut off."""
         is_lower_bound = text.startswith(("≥", "at least")) or text.endswith("when last seen")
         terms = re.findall(rf"({NUMBER})(?: ({UNIT})\b)?", text.replace("none", "0"))

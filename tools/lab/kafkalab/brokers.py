@@ -46,7 +46,7 @@ def folder_of(area: Path, broker: int) -> Path:
     return area / "run" / str(broker)
 
 
-def up(area: Path, version: str, count: int, settings: list[str], secure: bool) -> "Cluster":
+def up(area: Path, version: str, count: int, settings: list[str], secure: bool) -> Cluster:
     """Replaces the cluster of the work area by an empty one."""
     require("java", *(("openssl", "keytool") if secure else ()))
     cluster = Cluster(area, kafka.install(area, version), list(SECURE) if secure else [], {})
@@ -89,7 +89,7 @@ class Cluster:
     pids: dict[int, int]
 
     @staticmethod
-    def load(area: Path) -> "Cluster":
+    def load(area: Path) -> Cluster:
         path = area / "state.json"
         if not path.exists():
             raise LabError(f"no brokers in {area}; start them with `lab.py up`")
@@ -154,7 +154,7 @@ class Cluster:
         arguments = ["format", "-t", CLUSTER_ID, "-c", str(self.settings_file(broker)), *users]
         run(kafka.java(self.libs, "kafka.tools.StorageTool", *arguments, jvm=[self.logging_option(broker)]))
 
-    def launch(self, broker: int) -> "subprocess.Popen[bytes]":
+    def launch(self, broker: int) -> subprocess.Popen[bytes]:
         jvm = ["-Xmx512m", self.logging_option(broker)]
         command = kafka.java(self.libs, "kafka.Kafka", str(self.settings_file(broker)), jvm=jvm)
         with (folder_of(self.area, broker) / "stdout").open("a") as output:
@@ -172,7 +172,7 @@ class Cluster:
             if not becomes_true(functools.partial(is_free, port(name, broker)), 3):
                 raise LabError(f"port {port(name, broker)} is in use; is a broker of another work area running?")
 
-    def wait_until_listening(self, broker: int, process: "subprocess.Popen[bytes]") -> None:
+    def wait_until_listening(self, broker: int, process: subprocess.Popen[bytes]) -> None:
         ports = [port(name, broker) for name in ("PLAINTEXT", *self.secure)]
         in_time = becomes_true(lambda: process.poll() is not None or all(map(accepts, ports)), 120)
         if not in_time or process.poll() is not None:

@@ -14,9 +14,9 @@ Command = Sequence[str | Path]
 
 # Where the name of the program doesn't say what to install.
 SOURCES = {
-    "java": "a JDK, 17 or later",
-    "javac": "a JDK, 17 or later",
-    "keytool": "a JDK, 17 or later",
+    "java": "a JDK, 25 or later",
+    "javac": "a JDK, 25 or later",
+    "keytool": "a JDK, 25 or later",
     "mvn": "Maven",
     "node": "Node.js",
     "ip": "iproute2",

@@ -21,7 +21,7 @@ TRANSACTION_TIMEOUT_MS = 6000
 
 @dataclass
 class Plan:
-    story: Callable[["Scenario"], None]
+    story: Callable[[Scenario], None]
     hosts: int
     # The seed chooses one of each. Without a protocol, there is no group.
     protocols: tuple[str, ...] = ("eager", "cooperative", "consumer")

@@ -60,7 +60,7 @@ class Truth:
     delays: list[Delay]
 
     @staticmethod
-    def collect(work: Path, session: float) -> "Truth":
+    def collect(work: Path, session: float) -> Truth:
         logs = Logs(work)
         names = sorted({request.body["groupId"] for request in logs.requests if "groupId" in request.body})
         ends = log_ends(logs)
@@ -79,7 +79,7 @@ class Truth:
         path.write_text(json.dumps(as_json(self), separators=(",", ":")) + "\n")
 
     @staticmethod
-    def read(path: Path) -> "Truth":
+    def read(path: Path) -> Truth:
         facts = json.loads(path.read_text())
         for event in (*facts["rebalances"], *facts["transactions"]):
             for key in event.keys() & {"start", "end"}:

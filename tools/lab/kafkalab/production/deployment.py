@@ -39,7 +39,7 @@ def say(text: str) -> None:
 
 
 @contextlib.contextmanager
-def deployed(area: Path, plan: Plan, words: str, key_log: Path | None) -> Iterator["Deployment"]:
+def deployed(area: Path, plan: Plan, words: str, key_log: Path | None) -> Iterator[Deployment]:
     """Enters the block when the brokers are running. Afterwards, only logs are left.
 
     With `key_log`, applications and replicas use TLS, and the brokers write their secrets to that file.
