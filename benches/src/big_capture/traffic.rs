@@ -580,6 +580,8 @@ fn compressed(mut batch: Vec<u8>, codec: Codec) -> anyhow::Result<Vec<u8>> {
         Codec::Lz4 => {
             let mut encoder = lz4_flex::frame::FrameEncoder::new(Vec::new());
             encoder.write_all(records)?;
+            // Keeps the content size out of the header, as Kafka's writer does.
+            encoder.flush()?;
             (3, encoder.finish()?)
         }
         Codec::Zstd => (4, zstd::bulk::compress(records, 1)?),

@@ -66,6 +66,8 @@ fn lz4(bytes: &[u8], magic: u8) -> Option<Vec<u8>> {
     let info = FrameInfo::new().block_mode(BlockMode::Independent).block_size(BlockSize::Max64KB);
     let mut encoder = FrameEncoder::with_frame_info(info, Vec::new());
     encoder.write_all(bytes).ok()?;
+    // Kafka's writer leaves the content size out of the header. This one does if a block goes out before the end.
+    encoder.flush().ok()?;
     let mut frame = encoder.finish().ok()?;
     if magic == 0 {
         // Readers of this format expect a checksum that also covers the magic number (KIP-57).
@@ -73,4 +75,20 @@ fn lz4(bytes: &[u8], magic: u8) -> Option<Vec<u8>> {
         *frame.get_mut(CHECKSUM)? = (hash >> 8) as u8;
     }
     Some(frame)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The headers are those of `Lz4BlockOutputStream` with its defaults.
+    #[test]
+    fn lz4_has_the_header_of_kafkas_writer() {
+        for length in [0, 1, 1000, 64 << 10, 200_000] {
+            for (magic, checksum) in [(0, 0x1a), (1, 0x82), (2, 0x82)] {
+                let frame = lz4(&vec![b'x'; length], magic).unwrap();
+                assert_eq!(frame[..7], [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, checksum], "{length} bytes");
+            }
+        }
+    }
 }
