@@ -269,6 +269,8 @@ mod tests {
             3 => {
                 let mut encoder = lz4_flex::frame::FrameEncoder::new(Vec::new());
                 encoder.write_all(&data).unwrap();
+                // Keeps the content size out of the header, as Kafka's writer does.
+                encoder.flush().unwrap();
                 encoder.finish().unwrap().len()
             }
             _ => ::zstd::bulk::compress(&data, 3).unwrap().len(),

@@ -40,6 +40,8 @@ fn with_data(batch: &RecordBatch, codec: u8, data: &[u8]) -> Vec<u8> {
 fn lz4(data: &[u8], mode: BlockMode) -> Vec<u8> {
     let mut encoder = FrameEncoder::with_frame_info(FrameInfo::new().block_mode(mode), Vec::new());
     encoder.write_all(data).unwrap();
+    // Keeps the content size out of the header, as Kafka's writer does.
+    encoder.flush().unwrap();
     encoder.finish().unwrap()
 }
 

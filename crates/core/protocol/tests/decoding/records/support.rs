@@ -181,6 +181,8 @@ pub(crate) fn compress(codec: i16, bytes: &[u8]) -> Vec<u8> {
         3 => {
             let mut encoder = lz4_flex::frame::FrameEncoder::new(Vec::new());
             encoder.write_all(bytes).unwrap();
+            // Keeps the content size out of the header, as Kafka's writer does.
+            encoder.flush().unwrap();
             encoder.finish().unwrap()
         }
         4 => zstd::bulk::compress(bytes, 3).unwrap(),
