@@ -279,6 +279,24 @@ fn transactions_show_who_ended_them() {
     assert_eq!(table("--by=transaction", "captures/coordinator-aborts.pcap.gz", &["outcome", "ended_by"]), expected);
 }
 
+/// By the brokers' logs, a successor aborted the transaction after 827 to 850 ms. Its producer found out 2 s later.
+#[test]
+fn an_end_txn_without_a_response_may_have_come_too_late() {
+    let folder = tempfile::tempdir().unwrap();
+    let one_host = folder.path().join("one-host.pcapng");
+    let one_host = one_host.to_str().unwrap();
+    stdout(&["slice", "-q", "-f", "client_id=tx-java-4", "-o", one_host, "tests/data/generations/lab-writers.pcap.gz"]);
+    // The last packet is the response. A block of pcapng ends with its length.
+    let blocks = std::fs::read(one_host).unwrap();
+    let last_length = u32::from_le_bytes(*blocks.last_chunk().unwrap()) as usize;
+    std::fs::write(one_host, &blocks[..blocks.len() - last_length]).unwrap();
+
+    let [row] = &rows("--by=transaction", one_host)[..] else { panic!("expected one transaction") };
+    assert_eq!((&row["outcome"], &row["ended_by"]), (&json!("unconfirmed"), &Value::Null));
+    assert_eq!(row["duration_ms_bound"], "at least");
+    assert!(row["duration_ms"].as_f64().unwrap() < 827.0, "{row}");
+}
+
 /// The coordinator's own log has the partitions of each transaction, also those on other brokers.
 #[test]
 fn transactions_equal_the_log_of_their_coordinator() {

@@ -39,7 +39,8 @@ fn outcome(transaction: &ListedTransaction) -> Option<&'static str> {
 
 fn ended_by(outcome: TransactionOutcome) -> Option<&'static str> {
     let ender = match outcome {
-        TransactionOutcome::Committed | TransactionOutcome::Unconfirmed => Ender::Producer,
+        TransactionOutcome::Committed => Ender::Producer,
+        TransactionOutcome::Unconfirmed => return None,
         TransactionOutcome::Aborted(ender) => ender?,
     };
     Some(match ender {

@@ -181,8 +181,13 @@ impl Journal {
         let Some(entry) = self.entry(transaction.entry) else { return };
         entry.is_selected |= message.is_match && message.key == Some(ApiKey::END_TXN);
         entry.outcome = transaction.outcome;
-        if transaction.outcome.is_some() {
-            entry.open_time = Some(open_time);
+        match transaction.outcome {
+            None => {}
+            // The response may be an error, because a successor has aborted the transaction before.
+            Some(TransactionOutcome::Unconfirmed) => {
+                entry.open_time = Some(OpenTime { least: transaction.requests.duration(), ..open_time });
+            }
+            Some(_) => entry.open_time = Some(open_time),
         }
     }
 
