@@ -277,6 +277,7 @@ SELECT answers.* EXCLUDE (part, batches), is_follower, reads_committed, fetch_of
     number(part, 'logStartOffset') AS log_start_offset, json_extract(part, '$.acquiredRecords[*]') AS acquired,
     if(number(batches[1], 'magic') = 2, number(batches[1], 'baseOffset'), number(batches[1], '$.records[0].offset'))
         AS first_offset,
+    coalesce(text(batches[1], '_isTransactional') = 'true', false) AS begins_in_transaction,
     list_max([number(batch, 'baseOffset') + coalesce(number(batch, 'lastOffsetDelta'), 0) + 1
         FOR batch IN batches IF json_exists(batch, 'records')]) AS next_offset
 FROM answers ASOF LEFT JOIN asked USING (connection, topic, partition, request)
@@ -336,10 +337,12 @@ FROM parts AS asked JOIN parts AS answer USING (request, topic, partition)
 WHERE asked.api = 'ListOffsets' AND asked.is_request AND NOT answer.is_request AND answer.error_code = 0
     AND number(asked.part, 'timestamp') = -1;
 
--- If an earlier response of a fetch session omitted a partition, its log ended where its first records begin.
+-- If an earlier response of a fetch session omitted a partition, its log ended where its first records begin. But with
+-- `read_committed`, records come when their transaction ends, however old they are.
 INSERT INTO log_ends
 SELECT message, cluster, topic, partition, first_offset FROM fetches
 WHERE fetch_offset IS NULL AND next_offset = high_watermark AND NOT is_follower
+    AND NOT coalesce(reads_committed AND begins_in_transaction, false)
     AND message > (SELECT min(response) FROM calls WHERE calls.connection = fetches.connection AND api = 'Fetch');
 
 -- The number of partitions of each topic, as the last Metadata response gave it.
