@@ -60,6 +60,12 @@ fn tables_are_sorted_by_the_short_names_of_their_columns() {
     }
 }
 
+/// The broker answers its only request about a group with GROUP_ID_NOT_FOUND.
+#[test]
+fn an_attempt_to_delete_a_group_does_not_make_it_one() {
+    assert_eq!(statistics("group", "39-java-admin-cluster.pcap"), Value::Array(Vec::new()));
+}
+
 /// The capture only has an administrator's requests about this group.
 #[test]
 fn a_group_without_captured_members_has_no_number_of_them() {

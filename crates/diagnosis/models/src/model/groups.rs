@@ -51,6 +51,7 @@ pub use self::protocol::{GroupProtocol, is_heartbeat};
 pub use self::rebalance::{Cause, Durations, Rebalance};
 pub use self::rejected_commits::{REBALANCE_ERRORS, RejectedCommits};
 use super::coverage::Coverage;
+use super::partitions::DELETE_GROUPS;
 use crate::observation::{Field, Instance, Needs, Observation, Place, Row, Symbol, Symbols};
 
 const MAX_MEMBER_IDS: usize = 1 << 18;
@@ -253,6 +254,10 @@ impl Groups {
     ) {
         self.start.get_or_insert(request.time);
         self.end = self.end.max(request.time);
+        // The groups that it names may never have existed.
+        if request.key == Some(DELETE_GROUPS) {
+            return;
+        }
         // Requests such as OffsetFetch can name several groups.
         for name in request.rows_with(Field::Group).filter_map(|(_, name)| name.name()) {
             let (_, group) = self.by_name.row(name);

@@ -75,7 +75,7 @@ use crate::observation::{Batch, Field, Instance, Needs, Observation, Place, Row,
 
 /// `acks=all` in a Produce request.
 const ACKS_ALL: i64 = -1;
-const DELETE_GROUPS: ApiKey = ApiKey(42);
+pub(super) const DELETE_GROUPS: ApiKey = ApiKey(42);
 const OFFSET_DELETE: ApiKey = ApiKey(47);
 
 #[derive(Debug, Default)]
