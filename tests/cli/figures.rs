@@ -60,7 +60,7 @@ fn tables_are_sorted_by_the_short_names_of_their_columns() {
     }
 }
 
-/// The broker answers its only request about a group with GROUP_ID_NOT_FOUND.
+/// The broker answers its only request about a group with `GROUP_ID_NOT_FOUND`.
 #[test]
 fn an_attempt_to_delete_a_group_does_not_make_it_one() {
     assert_eq!(statistics("group", "39-java-admin-cluster.pcap"), Value::Array(Vec::new()));
