@@ -99,6 +99,9 @@ mod imp {
 
     use super::{IS_ENDING, MESSAGE, WRITE_TIMEOUT, WRITES, die_of, is_process_one};
 
+    /// Signals within this time are one request to stop: `timeout` signals its command, and then the whole process group.
+    const SAME_REQUEST: Duration = Duration::from_millis(100);
+
     /// For process 1: the signals that end other processes, and whether each still ends this one.
     static FATAL: OnceLock<Vec<(i32, Arc<AtomicBool>)>> = OnceLock::new();
 
@@ -136,7 +139,11 @@ mod imp {
             loop {
                 let Some(signal) = signals.wait().next() else { continue };
                 match stop.take() {
-                    Some(stop) => stop.store(true, Ordering::Relaxed),
+                    Some(stop) => {
+                        stop.store(true, Ordering::Relaxed);
+                        sleep(SAME_REQUEST);
+                        signals.pending().for_each(drop);
+                    }
                     None => end(signal, &mut signals, clean_up),
                 }
             }
