@@ -2,7 +2,7 @@
 //!
 //! 1. `parser` reads the words into the types of `args`.
 //! 2. `resolve` turns the options that commands have in common into a `Context` of three parts:
-//!    - `input`: the captures, the selected messages, and how they are decoded;
+//!    - `input`: the captures or the interface, the selected messages, and how they are decoded;
 //!    - `output`: where results go. The guards of `-o` and `-w`, against overwriting files and against binary data on
 //!      a terminal, are in `cli/output.rs`;
 //!    - `terminal`: which streams are terminals, and the notes on standard error.
@@ -29,6 +29,7 @@ mod foreign_options;
 mod formats;
 mod help;
 mod input;
+mod interface;
 mod interruption;
 mod layout;
 mod list;
@@ -106,12 +107,12 @@ fn dispatch(command: &Command, context: &mut Context) -> anyhow::Result<End> {
         Command::Open(_) => open::run(context),
         Command::Live(live) => live::run(live, context),
         Command::Proxy(proxy) => proxy::run(proxy, context),
-        Command::List(arguments) => list::run(arguments, context),
+        Command::List(arguments) => list::printer(arguments, context)?.run(context),
         Command::Packets(arguments) => packets::list(arguments, context),
         Command::Show(arguments) if !arguments.packet.is_empty() => packets::show(arguments, context),
         Command::Show(arguments) => show::run(arguments, context),
-        Command::Records(arguments) => list::records(arguments, context),
-        Command::Export(export) => export::run(export, context),
+        Command::Records(arguments) => list::records(arguments, context).run(context),
+        Command::Export(export) => export::printer(export, context)?.run(context),
         Command::Stats(arguments) => stats::run(arguments, context),
         Command::Describe(arguments) => describe::run(arguments, context),
         Command::Diff(arguments) => diff::run(arguments, context),

@@ -5,6 +5,7 @@ mod describe;
 mod diff;
 mod encode;
 pub(super) mod export;
+mod interface;
 mod live;
 mod packets;
 mod proxy;
@@ -33,6 +34,7 @@ pub(crate) use self::describe::{DescribeArgs, ScopeArgs};
 pub(crate) use self::diff::DiffArgs;
 pub(crate) use self::encode::EncodeArgs;
 pub(crate) use self::export::{ExportArgs, ExportFormat};
+pub(crate) use self::interface::{InterfaceArgs, LimitArgs};
 pub(crate) use self::live::LiveArgs;
 pub(crate) use self::packets::PacketsArgs;
 pub(crate) use self::proxy::ProxyArgs;
@@ -50,6 +52,8 @@ pub(crate) struct CommandLine {
     pub(super) common: Common,
     /// The files of `-r`, followed by the captures among the arguments. The tour is one of them.
     pub(super) files: Vec<PathBuf>,
+    /// What `-i` and its options put in the place of files.
+    pub(super) interface: Option<InterfaceArgs>,
     /// The user has named the format `json`, which this command only has as lines.
     pub(super) names_json: bool,
     /// The options that were given although they have no effect on the command.
@@ -60,7 +64,7 @@ impl CommandLine {
     pub(super) fn new(mut command: Command, mut common: Common) -> Self {
         let mut files = std::mem::take(&mut common.capture.files);
         files.extend(command.take_captures());
-        Self { command, common, files, names_json: false, idle_options: Vec::new() }
+        Self { command, common, files, interface: None, names_json: false, idle_options: Vec::new() }
     }
 
     /// Whether `-f help` asks for the fields of filters instead of the command's results.
@@ -212,6 +216,7 @@ pub(crate) struct ManArgs {
 }
 
 const COMPLETION_EXAMPLES: &str = "Examples:
+  mkdir -p ~/.local/share/bash-completion/completions ~/.zfunc ~/.config/fish/completions
   kafkascope completions bash > ~/.local/share/bash-completion/completions/kafkascope
   kafkascope completions zsh > ~/.zfunc/_kafkascope    with ~/.zfunc in fpath
   kafkascope completions fish > ~/.config/fish/completions/kafkascope.fish";
@@ -222,7 +227,7 @@ const MAN_EXAMPLES: &str = "Examples:
   kafkascope man --all /usr/local/share/man/man1";
 
 /// Arguments of `list`.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[command(after_help = LIST_EXAMPLES, group = ArgGroup::new("has_formats").args(["fold", "fields"]).multiple(true))]
 pub(crate) struct ListArgs {
     #[command(flatten)]
@@ -245,7 +250,7 @@ pub(crate) struct ListArgs {
     /// Format of --fields or --fold [default: text]
     #[arg(long, value_name = "FORMAT", hide_short_help = true, requires = "has_formats", conflicts_with = "events")]
     pub(crate) format: Option<ListFormat>,
-    /// Print these fields of each message: time,api,topic,records.key
+    /// Print these fields of each message: time,api,topic
     ///
     /// They are those of filters; `-f help` lists them. In files and pipes, tabs separate the fields, and there is no
     /// heading. Commas separate the values of one field. CSV has a heading, and JSON has arrays for fields that can repeat.
@@ -274,7 +279,7 @@ impl ListArgs {
 impl Command {
     /// `kafkascope list FILE...`
     pub(crate) fn list(files: Files) -> Self {
-        Self::List(ListArgs { files, exchanges: false, events: false, fold: false, format: None, fields: Vec::new() })
+        Self::List(ListArgs { files, ..ListArgs::default() })
     }
 
     /// Whether it picks the messages of `-m` itself. For all others, `-m` is a filter on `index`.
@@ -296,8 +301,9 @@ impl Command {
             | Self::Records(RecordsArgs { files, .. })
             | Self::Describe(DescribeArgs { files, .. })
             | Self::Stats(StatsArgs { files, .. })
+            | Self::Check(CheckArgs { files, .. })
             | Self::Slice(SliceArgs { files, .. }) => std::mem::take(&mut files.files),
-            Self::Check(CheckArgs { files, .. }) | Self::Diff(DiffArgs { files, .. }) => std::mem::take(files),
+            Self::Diff(DiffArgs { files, .. }) => std::mem::take(files),
             Self::Live(_)
             | Self::Proxy(_)
             | Self::Explain(_)
@@ -354,7 +360,8 @@ Examples:
   kafkascope records -f key=user-42 shop.pcapng    who produced and fetched it
   kafkascope records -f refund shop.pcapng         records that show this word
   kafkascope records -f 'topic=orders offset>=100' shop.pcapng
-  kafkascope records -f 'topic=orders Produce' --format value shop.pcapng | jq .total";
+  kafkascope records -f 'topic=orders Produce' --format value shop.pcapng | jq .total
+  kafkascope records -i lo -f topic=audit --format value";
 
 /// Arguments of `stats`.
 #[derive(Debug, Args)]
@@ -391,7 +398,8 @@ const STATS_EXAMPLES: &str = "Examples:
   kafkascope stats --interval 10s shop.pcapng       when did it change?
   kafkascope stats --by index,api --sort latency --top 5 shop.pcapng
                                                     which responses took longest?
-  kafkascope stats --by client --sort bytes --top 5 --format csv shop.pcapng";
+  kafkascope stats --by client --sort bytes --top 5 --format csv shop.pcapng
+  kafkascope stats -i any --duration 10s --by host,client_id,topic";
 
 /// Parses a duration as nanoseconds.
 fn interval(text: &str) -> Result<i64, &'static str> {
@@ -401,14 +409,10 @@ fn interval(text: &str) -> Result<i64, &'static str> {
 
 /// Arguments of `check`.
 #[derive(Debug, Args)]
-#[command(after_help = CHECK_EXAMPLES)]
+#[command(after_help = CHECK_EXAMPLES, mut_arg("files", |files| files.required_unless_present_any(["list", "explain"])))]
 pub(crate) struct CheckArgs {
-    /// Capture file; `-` reads standard input
-    ///
-    /// pcap, pcapng or snoop, possibly compressed with gzip, zstd or lz4. Several files are merged by time. In place of a
-    /// file, --tour reads a built-in example.
-    #[arg(value_name = "FILE", required_unless_present_any = ["read", "tour", "list", "explain"])]
-    pub(super) files: Vec<PathBuf>,
+    #[command(flatten)]
+    pub(super) files: Files,
     #[command(flatten)]
     pub(super) scope: ScopeArgs,
     /// Print all findings, not just what fits on a screen

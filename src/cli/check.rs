@@ -48,7 +48,7 @@ pub(super) fn run(arguments: &CheckArgs, context: &Context) -> anyhow::Result<En
         all: arguments.all,
         reporter: Reporter::Check,
         height: context.output.style.device.height().unwrap_or(HEIGHT),
-        source: context.input.files.first().cloned().unwrap_or_default(),
+        source: context.input.names().first().cloned().unwrap_or_default(),
         subject: context.input.subject(),
         contents: if arguments.show_records { Contents::Shown } else { Contents::Hidden },
         verdict: Cell::new(None),

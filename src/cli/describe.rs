@@ -15,7 +15,7 @@ fn typed_files(context: &Context) -> Option<String> {
         is_file_argument && name.chars().all(|it| it.is_alphanumeric() || "._-/".contains(it))
     };
     let names: Option<Vec<&str>> = context.input.files.iter().map(|it| it.to_str().filter(is_plain)).collect();
-    names.filter(|it| it.len() <= 3).map(|it| it.join(" "))
+    names.filter(|it| (1..=3).contains(&it.len())).map(|it| it.join(" "))
 }
 
 pub(super) fn run(arguments: &DescribeArgs, context: &Context) -> anyhow::Result<End> {

@@ -1,26 +1,26 @@
 //! `kafkascope export`: messages as JSON, or as tables.
 
-use std::io;
-
 use anyhow::{Context as _, bail};
 use kafkascope_formats::exchanges;
-use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::json_document::JsonDocument;
 use kafkascope_formats::tables::{self, Precedence, Table, TableFormat, TableLayout};
-use kafkascope_pipeline::{Input, Summary};
 
 use super::args::{ExportArgs, ExportFormat};
 use super::context::Context;
-use super::exit::End;
 use super::formats::Format as _;
-use super::reading::{self, FormatTraits};
+use super::reading::{FormatTraits, Printer};
 
-pub(super) fn run(arguments: &ExportArgs, context: &Context) -> anyhow::Result<End> {
+pub(super) fn printer(arguments: &ExportArgs, context: &Context) -> anyhow::Result<Printer> {
+    let printer = lines_or_table(arguments, context)?;
+    Ok(if arguments.pretty { as_document(printer) } else { printer })
+}
+
+fn lines_or_table(arguments: &ExportArgs, context: &Context) -> anyhow::Result<Printer> {
     let is_table = arguments.table.is_some() || !arguments.columns.is_empty() || !arguments.fields.is_empty();
     let format = match arguments.format_for(context.output.file())? {
         ExportFormat::Messages(format) if !is_table => {
             let format = if arguments.exchanges { exchanges::json_format(format) } else { format };
-            return write(arguments, FormatTraits::of(format), &format.write, context);
+            return Ok(Printer::new(FormatTraits::of(format), format.write));
         }
         ExportFormat::Messages(format) if format.name == "ndjson" => TableFormat::Ndjson,
         ExportFormat::Messages(format) => bail!("tables can't be written as {}", format.name),
@@ -36,7 +36,7 @@ pub(super) fn run(arguments: &ExportArgs, context: &Context) -> anyhow::Result<E
         let added = layout.add_column(name, context.input.catalog).map_err(anyhow::Error::msg);
         added.with_context(|| format!("--columns {name}"))?;
     }
-    write(arguments, traits_of(&layout), &|input, options, out| write_table(&layout, input, options, out), context)
+    Ok(table_printer(layout))
 }
 
 /// The table of messages, unless exchanges or their properties are asked for.
@@ -64,40 +64,23 @@ pub(super) fn choose(
     layout.chosen(names, precedence, context.input.catalog).map_err(anyhow::Error::msg).context("invalid --fields")
 }
 
-pub(super) fn traits_of(layout: &TableLayout) -> FormatTraits {
-    FormatTraits {
+pub(super) fn table_printer(layout: TableLayout) -> Printer {
+    let traits = FormatTraits {
         has_exchanges: layout.table == Table::Exchanges,
         selects_records: layout.table.has_records(),
         is_whole: layout.format.file_type().is_binary(),
         ..FormatTraits::default()
-    }
+    };
+    let write = if traits.has_exchanges { exchanges::write_table } else { tables::write };
+    Printer::new(traits, move |input, options, out| write(input, layout.clone(), options, out))
 }
 
-pub(super) fn write_table(
-    layout: &TableLayout,
-    input: Input<'_, 'static>,
-    options: &FormatOptions<'static>,
-    out: &mut dyn io::Write,
-) -> io::Result<Summary> {
-    let write = if layout.table == Table::Exchanges { exchanges::write_table } else { tables::write };
-    write(input, layout.clone(), options, out)
-}
-
-/// Writes the selected messages. With `--pretty`, their lines become one document.
-fn write(
-    arguments: &ExportArgs,
-    traits: FormatTraits,
-    lines: reading::Write<'_>,
-    context: &Context,
-) -> anyhow::Result<End> {
-    if !arguments.pretty {
-        return reading::read_as(traits, lines, context);
-    }
-    let document: reading::Write<'_> = &|input, options, out| {
+/// `--pretty`: the lines become one document.
+fn as_document(lines: Printer) -> Printer {
+    Printer::new(FormatTraits { is_whole: true, ..lines.traits }, move |input, options, out| {
         let mut document = JsonDocument::new(out);
-        let summary = lines(input, options, &mut document)?;
+        let summary = (lines.write)(input, options, &mut document)?;
         document.finish()?;
         Ok(summary)
-    };
-    reading::read_as(FormatTraits { is_whole: true, ..traits }, document, context)
+    })
 }

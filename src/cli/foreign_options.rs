@@ -4,7 +4,6 @@
 //! fits best is offered. It is only run if it just asks for JSON or fields: a wrong guess must not write files or start
 //! programs.
 
-mod capture_filter;
 mod line;
 mod secrets;
 mod table;

@@ -43,7 +43,8 @@ fn common_in_brief(command: &str) -> &'static [&'static str] {
         "list" => &["message", "filter", "count", "from", "to", "keylog"],
         "packets" => &["filter", "count", "from", "to", "keylog"],
         "records" => &["message", "filter", "count", "verbose", "keylog", "registry"],
-        "show" | "export" | "diff" | "slice" => &["message", "filter", "output", "keylog"],
+        "show" | "diff" | "slice" => &["message", "filter", "output", "keylog"],
+        "export" => &["message", "filter", "output"],
         "explain" => &["output", "show_secrets"],
         "encode" | "layout" | "schema" | "completions" | "man" => &["output"],
         _ => &["filter", "output", "keylog"],
@@ -52,7 +53,7 @@ fn common_in_brief(command: &str) -> &'static [&'static str] {
 
 /// Of a command's own options, those that are left to `--help`.
 fn is_left_to_long_help(command: &str, option: &str) -> bool {
-    const OF_SESSIONS: [&str; 12] = [
+    const OF_SESSIONS: [&str; 10] = [
         "fields",
         "exchanges",
         "only",
@@ -63,14 +64,15 @@ fn is_left_to_long_help(command: &str, option: &str) -> bool {
         "ring_files",
         "keep_on",
         "keep_max",
-        "packets",
-        "size",
     ];
+    if matches!(option, "capture_filter" | "snaplen" | "buffer" | "promiscuous" | "size") {
+        return true;
+    }
     match command {
-        "live" => OF_SESSIONS.contains(&option) || matches!(option, "snaplen" | "buffer" | "promiscuous"),
-        "proxy" => {
-            OF_SESSIONS.contains(&option) || matches!(option, "advertise" | "wait" | "records" | "export" | "duration")
-        }
+        "live" => OF_SESSIONS.contains(&option) || matches!(option, "interface" | "packets"),
+        "slice" => false,
+        _ if matches!(option, "pid" | "ssh" | "packets" | "duration") => true,
+        "proxy" => OF_SESSIONS.contains(&option) || matches!(option, "advertise" | "wait" | "records" | "export"),
         "export" => option == "columns",
         "check" => matches!(option, "broker" | "show_records" | "baseline" | "set" | "only"),
         _ => false,
@@ -194,6 +196,8 @@ fn command_row(command: &Command) -> Row {
 
 fn argument_row(argument: &Arg) -> Row {
     let name = match (argument.get_short(), argument.get_long()) {
+        // Its long name would make the other rows wrap.
+        (Some('i'), _) => "-i <IFACE>".to_owned(),
         (Some(short), Some(_)) => format!("-{short}, {argument}"),
         (None, Some(_)) => format!("    {argument}"),
         _ => argument.to_string(),

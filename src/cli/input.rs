@@ -23,6 +23,7 @@ use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::{self, Pairs};
 use kafkascope_tui::TopicBrokers;
 
+use super::args::InterfaceArgs;
 use super::filter::FilterOptions;
 use super::stray_words;
 use super::terminal::Terminal;
@@ -33,6 +34,8 @@ use super::topics::TopicSources;
 pub(super) struct Input {
     /// The captures; `-` is standard input. Interfaces and proxies have none.
     pub(super) files: Vec<PathBuf>,
+    /// The interface that `-i` puts in their place.
+    pub(super) interface: Option<InterfaceArgs>,
     pub(super) follow: bool,
     /// The number of threads; none for one per core.
     pub(super) jobs: NonZeroUsize,
@@ -175,7 +178,13 @@ impl Input {
 
     /// The captures and the selected messages, for a web page.
     pub(super) fn subject(&self) -> Subject {
-        Subject::new(&self.files, &self.selecting_options)
+        Subject::new(&self.names(), &self.selecting_options)
+    }
+
+    /// What reports call the input.
+    pub(super) fn names(&self) -> Vec<PathBuf> {
+        let interface = self.interface.as_ref().map(|interface| interface.options().interface.into());
+        self.files.iter().cloned().chain(interface).collect()
     }
 
     /// Says which keys and values weren't decoded, and why.

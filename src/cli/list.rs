@@ -10,12 +10,11 @@ use kafkascope_query::filter::Field;
 
 use super::args::{ListArgs, RecordsArgs};
 use super::context::Context;
-use super::exit::End;
 use super::formats::ListFormat;
-use super::reading::{self, FormatTraits, Write};
+use super::reading::{FormatTraits, Printer};
 use super::{export, filter};
 
-pub(super) fn run(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
+pub(super) fn printer(arguments: &ListArgs, context: &Context) -> anyhow::Result<Printer> {
     if arguments.fold {
         return folded(arguments, context);
     }
@@ -26,11 +25,10 @@ pub(super) fn run(arguments: &ListArgs, context: &Context) -> anyhow::Result<End
     };
     let table = export::table_for(arguments.exchanges, &arguments.fields, context);
     let layout = export::choose(TableLayout::new(table, format), &arguments.fields, Precedence::Fields, context)?;
-    let write: Write<'_> = &|input, options, out| export::write_table(&layout, input, options, out);
-    reading::read_as(export::traits_of(&layout), write, context)
+    Ok(export::table_printer(layout))
 }
 
-fn folded(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
+fn folded(arguments: &ListArgs, context: &Context) -> anyhow::Result<Printer> {
     let columns = filter::columns(&arguments.fields, context)?;
     let format = match arguments.format.unwrap_or_default() {
         ListFormat::Text => FoldFormat::Text,
@@ -39,7 +37,6 @@ fn folded(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
             bail!("--fold has no CSV; use --format ndjson, or `kafkascope stats --by FIELD --format csv`")
         }
     };
-    let write: Write<'_> = &|input, options, out| fold::write(input, format, columns.as_ref(), options, out);
     let traits = FormatTraits {
         has_exchanges: true,
         is_whole: true,
@@ -48,25 +45,26 @@ fn folded(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
         notes_inferences: format == FoldFormat::Text,
         ..FormatTraits::default()
     };
-    reading::read_as(traits, write, context)
+    Ok(Printer::new(traits, move |input, options, out| fold::write(input, format, columns.as_ref(), options, out)))
 }
 
-fn lines(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
+fn lines(arguments: &ListArgs, context: &Context) -> anyhow::Result<Printer> {
     if arguments.exchanges && !arguments.fields.is_empty() {
         bail!("the fields of exchanges are a table; add --format csv or --format ndjson");
     }
     let Some(columns) = filter::columns(&arguments.fields, context)? else {
-        return reading::read(arguments.format(), context);
+        return Ok(Printer::browsed(arguments.format()));
     };
     // An id in the place of a topic's name is still true, but a cluster that is guessed from a part may be wrong.
     let traits = FormatTraits { is_browsed: !columns.fields().any(Field::is_proven_late), ..FormatTraits::default() };
-    reading::read_as(traits, &|input, options, out| fields::write(input, &columns, options, out), context)
+    Ok(Printer::new(traits, move |input, options, out| fields::write(input, &columns, options, out)))
 }
 
-pub(super) fn records(arguments: &RecordsArgs, context: &Context) -> anyhow::Result<End> {
+pub(super) fn records(arguments: &RecordsArgs, context: &Context) -> Printer {
     if context.output.style.time == Some(TimeFormat::Delta) {
         context.terminal.note("records have no --time delta; their times count from the first packet");
     }
     let traits = FormatTraits { selects_records: true, ..FormatTraits::browsed() };
-    reading::read_as(traits, &|input, options, out| records::write(input, arguments.format, options, out), context)
+    let format = arguments.format;
+    Printer::new(traits, move |input, options, out| records::write(input, format, options, out))
 }

@@ -38,7 +38,7 @@ const SECTIONS: [Section; 3] = [
             ("1", "A finding has at least the severity of --fail-on."),
             ("2", "An error, such as an invalid argument or an unreadable file."),
             ("3", "The result is partial, as for a damaged capture."),
-            ("128 + signal", "A signal ended the command. Ctrl-c ends live and proxy with 0."),
+            ("128 + signal", "A signal ended the command. Ctrl-c ends a live capture or a proxy with 0."),
         ],
     },
     Section {

@@ -21,12 +21,16 @@ use super::args::Color;
 use super::context::Context;
 use super::exit::{self, End};
 use super::input::Input;
-use super::summary;
+use super::session::Session;
 use super::terminal::log;
+use super::{interface, summary};
 
 pub(super) fn run(context: &Context) -> anyhow::Result<End> {
-    prepare(context)?;
     let input = &context.input;
+    if let Some(chosen) = &input.interface {
+        return interface::capture(chosen, Session::browsing(None, context)?, context);
+    }
+    prepare(context)?;
     let subject = Subject {
         name: Document::name_of(&input.files),
         inputs: context.output.guards().inputs.clone(),

@@ -18,13 +18,15 @@ use kafkascope_os::signals;
 use kafkascope_pipeline::{Numbers, Summary, fill_in_order};
 use kafkascope_query::filter::Filter;
 use kafkascope_report::inferred_topics;
-use kafkascope_traffic::capture::Reread;
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::learning_brokers_on_demand;
 
 use super::args::{PacketsArgs, ShowArgs};
 use super::context::Context;
 use super::exit::End;
 use super::formats::ShowFormat;
+use super::reading::{Amend, Reader};
 use super::terminal::log;
 use super::{interruption, reading, summary};
 
@@ -82,7 +84,7 @@ impl RenderedPackets {
 }
 
 pub(super) fn list(arguments: &PacketsArgs, context: &Context) -> anyhow::Result<End> {
-    run(&[], context, |index, selected, options, out| {
+    run(&[], context, &|index, selected, options, out| {
         let mut list = PacketList::new(arguments.format, options, index.status().first.unwrap_or_default());
         let read = |numbers: &Vec<u64>, rows: &mut ReadRows| *rows = ReadRows::of(index, numbers);
         fill_in_order(
@@ -110,7 +112,7 @@ pub(super) fn show(arguments: &ShowArgs, context: &Context) -> anyhow::Result<En
         ShowFormat::Json => &tree::json,
         _ => bail!("--packet has the formats text, dump and json"),
     };
-    run(&arguments.packet, context, |index, selected, options, out| {
+    run(&arguments.packet, context, &|index, selected, options, out| {
         let runs = selected.flat_map(|numbers| index.packet_runs(&numbers, RUN_SIZE, TREE_SIZE));
         let new_fill = || {
             let mut dissector = PacketDissector::new(index, options.decoding);
@@ -134,31 +136,42 @@ fn dissector_count(index: &MessageIndex<'_>) -> NonZeroUsize {
     NonZeroUsize::new(count).unwrap_or(NonZeroUsize::MIN)
 }
 
-/// Indexes the captures, and passes the numbers of the selected packets to `write`, which may return a note.
-fn run(
-    numbers: &[Numbers],
-    context: &Context,
-    write: impl FnOnce(
-        &MessageIndex<'static>,
-        &mut dyn Iterator<Item = Vec<u64>>,
-        &FormatOptions<'static>,
-        &mut dyn Write,
-    ) -> anyhow::Result<Option<&'static str>>,
-) -> anyhow::Result<End> {
+/// Gets the numbers of the selected packets, and may return a note.
+type WritePackets<'w> = &'w dyn Fn(
+    &MessageIndex<'static>,
+    &mut dyn Iterator<Item = Vec<u64>>,
+    &FormatOptions<'static>,
+    &mut dyn Write,
+) -> anyhow::Result<Option<&'static str>>;
+
+fn run(numbers: &[Numbers], context: &Context, write: WritePackets<'_>) -> anyhow::Result<End> {
     let input = &context.input;
     if input.follow {
         bail!("packets are printed from a complete capture; to follow one, use `kafkascope open --follow`");
     }
+    let keys = input.keys()?;
+    input.given_topics(&keys)?;
+    let read = |captures, amend: Amend<'_>| print(captures, keys, numbers, write, amend, context);
+    Reader { reread: Reread::Yes, waits_for_end: true, read: Box::new(read) }.run(context)
+}
+
+/// Indexes the captures, and writes the selected packets.
+fn print(
+    captures: Captures,
+    keys: KeyLog,
+    numbers: &[Numbers],
+    write: WritePackets<'_>,
+    amend: Amend<'_>,
+    context: &Context,
+) -> anyhow::Result<End> {
+    let input = &context.input;
     let filter = input.filter.clone();
     if let Some(note) = filter.as_ref().and_then(Filter::note) {
         context.terminal.note(&note);
     }
     let options = context.output.style.format_options(input.decoding);
-    let captures = input.open(Reread::Yes, interruption::stop())?;
-    let keys = input.keys()?;
     let topics = input.known_topics(&keys, &captures)?;
     let topics = learning_brokers_on_demand(&topics, &captures, input.catalog, &input.conversation, &keys);
-    interruption::listen(captures.description(), input.follow)?;
     let mut output = context.output.open()?;
 
     let has_keys = keys.has_sources();
@@ -195,7 +208,8 @@ fn run(
     let _complete = signals::defer();
     let is_json = context.output.style.has_json_summary;
     let omissions = omissions.map(|omissions| omissions.read()).unwrap_or_default();
-    let totals = Summary { omissions, faulty: status.faulty, ..status.summary() };
+    let mut totals = Summary { omissions, faulty: status.faulty, ..status.summary() };
+    amend(&mut totals);
     let text = if is_json { None } else { summary::text(&totals, has_keys) };
     let no_match = (written == 0 && filter.is_some()).then_some("no connection matches the filter");
     for text in text.as_deref().into_iter().chain(note).chain(no_match).chain(omissions.note_on_period().as_deref()) {

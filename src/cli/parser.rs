@@ -1,5 +1,7 @@
 //! Parses the command line, and decides which options each command's help shows.
 
+mod interface;
+
 use std::ffi::OsString;
 use std::mem::ManuallyDrop;
 use std::path::Path;
@@ -78,6 +80,7 @@ fn parse_normalized(
     let given: Vec<String> =
         given.into_iter().filter(|id| matches.value_source(id) == Some(ValueSource::CommandLine)).collect();
     let named = matches.subcommand_name().map(str::to_owned);
+    let interface = matches.subcommand().map_or(Ok(None), |(name, own)| interface::parse(name, own))?;
     let tour_position = tour::position(&matches);
     let parsed = Arguments::from_arg_matches_mut(&mut matches).map_err(|error| error.format(parser))?;
     let Arguments { command, files, common } = parsed;
@@ -99,7 +102,7 @@ fn parse_normalized(
         .iter()
         .filter(|id| given.iter().any(|given| given == *id));
     let idle_options = idle.map(|id| format!("--{}", id.replace('_', "-"))).collect();
-    let mut line = CommandLine { idle_options, ..CommandLine::new(command, common) };
+    let mut line = CommandLine { interface, idle_options, ..CommandLine::new(command, common) };
     if let Some(position) = tour_position {
         tour::insert(&mut line.files, position);
     }
@@ -116,7 +119,9 @@ pub(super) fn parser() -> clap::Command {
         if arg.is_positional() { arg } else { arg.global(true).hide(true).overrides_with_all(is_single.then_some(id)) }
     };
     // Only the command that is used gets here.
-    Arguments::command().mut_args(share).mut_subcommands(|command| command.defer(show_options))
+    Arguments::command()
+        .mut_args(share)
+        .mut_subcommands(|command| command.defer(|used| show_options(interface::declare(used))))
 }
 
 /// All commands with the options that have an effect on them. The parser accepts more, and hides them from the help.
@@ -130,7 +135,7 @@ pub(super) fn documented_commands() -> clap::Command {
         if command.has_subcommands() {
             command.mut_subcommands(|command| command.args(&used))
         } else {
-            command.args(&used)
+            interface::declare(command.args(&used))
         }
     })
 }

@@ -23,7 +23,8 @@ use self::running::{Started, printing_notes, record, start};
 use super::args::ProxyArgs;
 use super::context::Context;
 use super::exit::{self, End};
-use super::session::{Control, Session};
+use super::recording::DEFAULT_BACKLOG;
+use super::session::{Control, Session, Source};
 use super::terminal::log;
 
 pub(super) fn run(arguments: &ProxyArgs, context: &mut Context) -> anyhow::Result<End> {
@@ -75,13 +76,17 @@ fn config(sources: &Sources<'_>, context: &Context) -> anyhow::Result<ClientConf
 
 /// Shows the traffic of clients that the user starts.
 fn serve(arguments: &ProxyArgs, config: ClientConfig, context: &Context) -> anyhow::Result<End> {
-    let mut session = Session::prepare(&arguments.session, context)?;
+    let session = Session::prepare(&arguments.session, context)?;
     let protocol = config.local_protocol();
     process::raise_file_limit();
     let Started { proxy, tap, mut feed, mut warnings, readiness } = start(arguments, config, context)?;
     process::lower_priority();
-    session.clock = tap.clock();
+    let source =
+        Source { duration: arguments.limits.duration, buffer: DEFAULT_BACKLOG, may_give_up: false, clock: tap.clock() };
     let mut recording = session.recording();
+    if let Some(recording) = &recording {
+        recording.proxy_notes.get_or_init(|| tap.notes());
+    }
     // The terminal UI reads the names of topics later, so its recording starts with its input.
     if !session.is_interactive() {
         record(&mut feed, recording.take().as_ref(), context)?;
@@ -114,10 +119,10 @@ fn serve(arguments: &ProxyArgs, config: ClientConfig, context: &Context) -> anyh
     };
     let subject = Subject { name: format!("proxy {address}"), proxy: Some(info), ..Subject::default() };
     let end = if session.is_interactive() {
-        session.run(subject, start)?
+        session.run(subject, source, start)?
     } else {
         let end = printing_notes(&notes, || {
-            session.run(subject, start).inspect_err(|error| {
+            session.run(subject, source, start).inspect_err(|error| {
                 if exit::is_broken_pipe(error) {
                     log("the output was closed, so the proxy ends");
                 } else if is_disk_full(error) && has_ended.try_recv().is_err() {

@@ -1,4 +1,4 @@
-//! Reads captures and writes their messages: `list`, `show`, `export`, and `live` without the terminal UI.
+//! Opens the input of a command that prints, and writes its messages.
 
 use std::io::{self, Write as _};
 use std::path::Path;
@@ -23,12 +23,75 @@ use kafkascope_traffic::{conversation, topic_sources};
 use super::context::Context;
 use super::exit::End;
 use super::near_filter::{Rereading, Selected};
+use super::session::Session;
 use super::terminal::log;
-use super::{interruption, summary, topics};
+use super::{interface, interruption, summary, topics};
 
 /// Writes messages, or something about them: [`Format::write`].
-pub(super) type Write<'w> =
-    &'w dyn Fn(Input<'_, 'static>, &FormatOptions<'static>, &mut dyn io::Write) -> io::Result<Summary>;
+type Writer<'w> = dyn Fn(Input<'_, 'static>, &FormatOptions<'static>, &mut dyn io::Write) -> io::Result<Summary> + 'w;
+pub(super) type Write<'w> = &'w Writer<'w>;
+
+/// Gets the summary of what was read before it is printed, and adds what only the source of the packets knows.
+pub(super) type Amend<'a> = &'a dyn Fn(&mut Summary);
+
+/// What a command prints, once its options have been checked. `live` and `proxy` can print it too.
+pub(super) struct Printer {
+    pub(super) traits: FormatTraits,
+    pub(super) write: Box<Writer<'static>>,
+}
+
+impl Printer {
+    pub(super) fn new(
+        traits: FormatTraits,
+        write: impl Fn(Input<'_, 'static>, &FormatOptions<'static>, &mut dyn io::Write) -> io::Result<Summary> + 'static,
+    ) -> Self {
+        Self { traits, write: Box::new(write) }
+    }
+
+    pub(super) fn browsed(format: &Format) -> Self {
+        Self::new(FormatTraits { is_browsed: true, ..FormatTraits::of(format) }, format.write)
+    }
+
+    pub(super) fn run(&self, context: &Context) -> anyhow::Result<End> {
+        read_as(self.traits, &self.write, context)
+    }
+}
+
+/// A command that is ready for its packets, wherever they come from.
+pub(super) struct Reader<'a> {
+    pub(super) reread: Reread,
+    /// It prints nothing until something else has ended its input.
+    pub(super) waits_for_end: bool,
+    pub(super) read: Box<Read<'a>>,
+}
+
+type Read<'a> = dyn FnOnce(Captures, Amend<'_>) -> anyhow::Result<End> + 'a;
+
+impl<'a> Reader<'a> {
+    /// A reader that writes the selected messages, and the closing summary.
+    pub(super) fn of(traits: FormatTraits, format: Box<Writer<'a>>, context: &'a Context) -> anyhow::Result<Self> {
+        let keys = prepare(traits, context)?;
+        let read = move |captures, amend: Amend<'_>| {
+            let amended: Write<'_> = &|input, options, out| {
+                let mut summary = format(input, options, out)?;
+                amend(&mut summary);
+                Ok(summary)
+            };
+            write(captures, keys, traits, amended, context)
+        };
+        Ok(Self { reread: traits.reread(), waits_for_end: waits_for_end(traits, context), read: Box::new(read) })
+    }
+
+    /// Reads the files, the pipes or the interface of the command line.
+    pub(super) fn run(self, context: &'a Context) -> anyhow::Result<End> {
+        if let Some(chosen) = &context.input.interface {
+            return interface::capture(chosen, Session::printing(self, None, context)?, context);
+        }
+        let captures = context.input.open(self.reread, interruption::stop())?;
+        interruption::listen(captures.description(), context.input.follow)?;
+        (self.read)(captures, &|_| ())
+    }
+}
 
 /// How a format differs from others.
 #[derive(Debug, Clone, Copy, Default)]
@@ -52,8 +115,6 @@ pub(super) struct FormatTraits {
     pub(super) wants_inferred_names: bool,
     /// Its output says which names of topics are inferred.
     pub(super) notes_inferences: bool,
-    /// How long decoding may wait for a schema registry.
-    pub(super) patience: Patience,
 }
 
 impl FormatTraits {
@@ -64,6 +125,10 @@ impl FormatTraits {
     /// The traits of `stats`, `check` and their like.
     pub(super) fn report() -> Self {
         Self { is_report: true, ..Self::default() }
+    }
+
+    fn prints_at_end(self) -> bool {
+        self.is_report || self.is_whole
     }
 
     fn reread(self) -> Reread {
@@ -77,16 +142,8 @@ impl FormatTraits {
 }
 
 /// Writes the selected messages of the captures.
-pub(super) fn read(format: &Format, context: &Context) -> anyhow::Result<End> {
-    read_as(FormatTraits { is_browsed: true, ..FormatTraits::of(format) }, &format.write, context)
-}
-
-/// Like [`read`], for a format that depends on arguments.
 pub(super) fn read_as(traits: FormatTraits, format: Write<'_>, context: &Context) -> anyhow::Result<End> {
-    let keys = prepare(traits, context)?;
-    let captures = context.input.open(traits.reread(), interruption::stop())?;
-    interruption::listen(captures.description(), context.input.follow)?;
-    write(captures, keys, traits, format, context)
+    Reader::of(traits, Box::new(format), context)?.run(context)
 }
 
 /// Reads one of several captures for a command that writes its result later. Notes and errors start with `name`.
@@ -106,13 +163,24 @@ pub(super) fn collect(
     process(captures, keys, traits, numbers, keep, Some(name), context)
 }
 
-/// Whether a command reads a pipe to its end first, because any later message may name a topic that the filter asks for.
-/// A limit on the messages has to end even an endless pipe.
-fn waits_for_names(traits: FormatTraits, context: &Context) -> bool {
+/// Whether a command needs all of its input before it prints. A limit on the messages has to end even an endless input.
+fn waits_for_end(traits: FormatTraits, context: &Context) -> bool {
     let input = &context.input;
-    (traits.is_report || traits.is_whole)
-        && input.filter.as_ref().is_some_and(Filter::asks_for_topics)
-        && input.count.is_none()
+    let has_last_message = !input.numbers.is_empty() && input.numbers.iter().all(|range| range.last().is_some());
+    traits.prints_at_end() && input.count.is_none() && !(has_last_message && input.interface.is_some())
+}
+
+/// Whether a command copies a stream to a file first, because any later message may name a topic that it needs earlier.
+/// Reports join ids and names at their end, so only a filter makes them need that.
+fn needs_copy(traits: FormatTraits, context: &Context) -> bool {
+    let input = &context.input;
+    let filters_topics = input.filter.as_ref().is_some_and(Filter::asks_for_topics);
+    let needs_names = match input.interface {
+        Some(_) => filters_topics || traits.is_whole && !traits.is_report,
+        // The traffic of a proxy, which has no files, is decrypted and stays in memory.
+        None => filters_topics && !input.files.is_empty(),
+    };
+    needs_names && waits_for_end(traits, context)
 }
 
 /// Reports an unsuitable filter, and unreadable key logs and names of topics, before waiting for packets.
@@ -146,9 +214,6 @@ fn process(
 ) -> anyhow::Result<End> {
     let prefix = collected.map(|name| format!("{name}: ")).unwrap_or_default();
     let Context { input, output, terminal } = context;
-    // Like the catalog, they must outlive the messages that `diff` keeps.
-    let decoders = Box::leak(Box::new(input.decoders.with_patience(traits.patience)));
-    let decoding = DecodeOptions { decoders: Some(decoders), ..input.decoding };
     let mut filter = filter_for(traits, context)?;
     let omissions = filter.as_mut().map(Filter::count_omissions);
     let selects_messages = !traits.has_exchanges && !traits.selects_records && !traits.counts_records;
@@ -158,13 +223,18 @@ fn process(
     }
     let mut writer = if collected.is_none() { Some(output.open()?) } else { None };
     let (mut captures, mut early_damage) = copy_if_needed(captures, traits, context)?;
+    // Packets are dropped while a decoder waits for a schema registry.
+    let patience = if captures.is_live() { Patience::Brief } else { Patience::Full };
+    // Like the catalog, they must outlive the messages that `diff` keeps.
+    let decoders = Box::leak(Box::new(input.decoders.with_patience(patience)));
+    let decoding = DecodeOptions { decoders: Some(decoders), ..input.decoding };
     // All that is read only once is printed like a stream, so that the output doesn't depend on its timing.
     let grows = !captures.description().can_look_ahead();
     let format_options = FormatOptions { is_live: grows, ..output.style.format_options(decoding) };
     // The command may run for as long as its input grows, so the file has to be visible at once.
-    // Formats that are only valid as a whole, such as web pages and Parquet, still replace it at the end.
+    // Reports, and formats that are only valid as a whole, still replace it at the end.
     if grows
-        && !traits.is_whole
+        && !traits.prints_at_end()
         && let Some(writer) = &mut writer
     {
         writer.publish()?;
@@ -268,12 +338,13 @@ fn copy_if_needed(
     traits: FormatTraits,
     context: &Context,
 ) -> anyhow::Result<(Captures, Vec<Damage>)> {
-    if !waits_for_names(traits, context) {
+    if !needs_copy(traits, context) {
         return Ok((captures, Vec::new()));
     }
     let (copies, damage) = captures.into_copies(traits.reread())?;
     if copies.description().can_look_ahead() {
         interruption::end_of_input();
+        context.input.topics.catch_up();
     }
     Ok((copies, damage))
 }

@@ -5,7 +5,7 @@ mod incident;
 mod report;
 mod viewer;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Once, OnceLock};
 use std::{io, thread};
 
@@ -13,6 +13,7 @@ use kafkascope_base::units::{self, counted};
 use kafkascope_findings::Severity;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_live::{Keeper, Recorder, Relay, Relayed, Ring, Switch, TopicSaver};
+use kafkascope_os::notes::Notes;
 use kafkascope_pipeline::{Input, Summary};
 use kafkascope_query::filter::OmissionCounter;
 use kafkascope_report::findings::{self, Watching};
@@ -25,12 +26,15 @@ use super::args::SessionArgs;
 use super::context::Context;
 use super::file_type::{FileType, missing_compression};
 use super::output::RecordingFiles;
-use super::terminal::log;
+use super::reading::Printer;
+use super::terminal::{Terminal, log};
 
 /// A recording whose options are valid. Nothing is written before it is started.
 #[derive(Debug, Clone)]
 pub(super) struct Recording {
     files: RecordingFiles,
+    terminal: Terminal,
+    is_view_filtered: bool,
     /// The severity from which incidents are kept, and how many.
     keep: Option<(Severity, u32)>,
     /// Set when it is started.
@@ -43,6 +47,8 @@ pub(super) struct Recording {
     pub(super) relay: Relay,
     /// With it, the user of the terminal UI stops and starts the recording.
     pub(super) switch: Switch,
+    /// A proxy goes on when its recording has failed, and only says so here.
+    pub(super) proxy_notes: Arc<OnceLock<Arc<Notes>>>,
 }
 
 /// The terminal UI's copy of a ring is as large as the ring, within these limits.
@@ -68,6 +74,8 @@ impl Recording {
         let keep = arguments.keep_on.map(|severity| (severity, arguments.keep_max));
         Ok(Some(Self {
             files,
+            terminal: context.terminal,
+            is_view_filtered: context.input.filter.is_some(),
             keep,
             keeper: Arc::default(),
             topic_saver: Arc::default(),
@@ -75,6 +83,7 @@ impl Recording {
             hellos: OpenHellos::default(),
             relay: Relay::default(),
             switch: Switch::default(),
+            proxy_notes: Arc::default(),
         }))
     }
 
@@ -90,7 +99,7 @@ impl Recording {
 
     /// Says once if the names of topics can't be saved, or more than double the size of the ring. The format of the
     /// capture is only known after its header has arrived.
-    pub(super) fn note_topics(&self, context: &Context) {
+    pub(super) fn note_topics(&self) {
         let Some(saver) = self.topic_saver.get() else { return };
         let note = if saver.lacks_comments() {
             format!(
@@ -104,7 +113,7 @@ impl Recording {
         } else {
             return;
         };
-        self.note_on_topics.call_once(|| context.terminal.note(&note));
+        self.note_on_topics.call_once(|| self.terminal.note(&note));
     }
 
     /// The size of the terminal UI's copy of the packets. It has no limit without a ring.
@@ -114,6 +123,10 @@ impl Recording {
         Some(total.clamp(MIN_COPY, MAX_COPY))
     }
 
+    pub(super) fn path(&self) -> PathBuf {
+        self.files.path.clone()
+    }
+
     /// For messages to the user.
     pub(super) fn name(&self) -> String {
         let path = self.files.path.display();
@@ -121,41 +134,44 @@ impl Recording {
     }
 
     /// Lets a viewer that prints say when it starts to miss packets.
-    pub(super) fn report_first_skip(relayed: Relayed, context: &Context) -> Relayed {
-        if context.terminal.is_quiet {
+    pub(super) fn report_first_skip(&self, relayed: Relayed) -> Relayed {
+        if self.terminal.is_quiet {
             return relayed;
         }
         relayed.on_first_skip(|| log("the output can't keep up and skips packets; -w isn't affected"))
     }
 
     /// Says that the recording has more than was shown. `omissions` are those of the filter, if they were counted.
-    pub(super) fn note_filter(omissions: Option<&OmissionCounter>, context: &Context) {
-        if context.input.filter.is_some() && omissions.is_none_or(OmissionCounter::has_rejected) {
-            context.terminal.note(
+    pub(super) fn note_filter(&self, omissions: Option<&OmissionCounter>) {
+        if self.is_view_filtered && omissions.is_none_or(OmissionCounter::has_rejected) {
+            self.terminal.note(
                 "-w has saved all traffic, also what the filter left out; `kafkascope slice -f` saves a part of it",
             );
         }
     }
 
     /// Adds the packets that only the viewer has missed to its summary, because its results lack them.
-    pub(super) fn count_skipped(&self, summary: &mut Summary, context: &Context) {
+    pub(super) fn count_skipped(&self, summary: &mut Summary) {
         let skipped = self.relay.backlog().skipped;
         if skipped > 0 {
             summary.drops = summary.drops.saturating_add(skipped);
             let packets = counted(skipped, "packet counts", "packets count");
-            context.terminal.note(&format!("{packets} as dropped only because the output couldn't keep up"));
+            self.terminal.note(&format!("{packets} as dropped only because the output couldn't keep up"));
         }
     }
 
-    /// Runs a format to the end of the capture, even if its output fails while `is_recording`. The messages must still
-    /// be read, because `--count` and `--keep-on` depend on them.
-    pub(super) fn outlast_output(
-        &self,
-        out: &mut dyn io::Write,
-        is_recording: &dyn Fn() -> bool,
-        format: impl FnOnce(&mut dyn io::Write) -> io::Result<Summary>,
-    ) -> io::Result<Summary> {
-        viewer::outlast_output(out, self.name(), is_recording, format)
+    /// Lets a printer run to the end of the capture, even if its output fails while packets are saved. The messages must
+    /// still be read, because `--count` and `--keep-on` depend on them.
+    pub(super) fn outlast_output(self, printer: Printer) -> Printer {
+        Printer::new(printer.traits, move |input, options, out| {
+            let has_failed = || self.proxy_notes.get().is_some_and(|notes| notes.has_recording_failed());
+            let is_recording = || self.relay.is_running() && !has_failed();
+            let omissions = input.omissions();
+            let summary =
+                viewer::outlast_output(out, self.name(), &is_recording, |out| (printer.write)(input, options, out))?;
+            self.note_filter(omissions.as_deref());
+            Ok(summary)
+        })
     }
 }
 

@@ -8,7 +8,7 @@ mod results;
 mod topics;
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use kafkascope_formats::tables::Table;
@@ -19,7 +19,9 @@ use kafkascope_query::filter::Filter;
 use kafkascope_traffic::capture::expand_folders;
 
 use self::results::Results;
-use super::args::{CaptureOptions, Command, CommandLine, Common, LiveArgs, ProxyArgs, SessionArgs, SummaryFormat};
+use super::args::{
+    CaptureOptions, Command, CommandLine, Common, InterfaceArgs, LiveArgs, ProxyArgs, SessionArgs, SummaryFormat,
+};
 use super::context::Context;
 use super::file_type::{FileType, missing_compression};
 use super::filter::FilterOptions;
@@ -120,7 +122,12 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
     let filter_options = if prints_documentation {
         FilterOptions::default()
     } else {
-        FilterOptions::parse(capture, numbers_in_filter, table_of(line), catalog)?
+        FilterOptions::parse(
+            capture,
+            numbers_in_filter,
+            table_of(&line.command, line.common.output.as_deref()),
+            catalog,
+        )?
     };
     let filter = filter_options.combined();
     let reads_records = shows_records(line, terminal) || filter.as_ref().is_some_and(Filter::looks_into_records);
@@ -134,6 +141,7 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
     let decoders: &Decoders = Box::leak(Box::new(decoders));
     Ok(Input {
         files,
+        interface: interface(line),
         follow: capture.follow,
         jobs: kafkascope_os::process::jobs(capture.jobs),
         conversation: kafkascope_traffic::conversation::Options {
@@ -165,6 +173,16 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
     })
 }
 
+fn interface(line: &CommandLine) -> Option<InterfaceArgs> {
+    let mut interface = line.interface.clone()?;
+    let CaptureOptions { count, filter, from, to, message, .. } = &line.common.capture;
+    // `packets` only counts after its input has ended. If it prints them all, the capture can count for it.
+    if matches!(line.command, Command::Packets(_)) && [filter, from, to] == [&None; 3] && message.is_empty() {
+        interface.limits.packets = interface.limits.packets.into_iter().chain(*count).min();
+    }
+    Some(interface)
+}
+
 /// Whether a command fails if it can't read the settings.
 fn needs_settings(line: &CommandLine, terminal: Terminal) -> bool {
     match &line.command {
@@ -179,13 +197,13 @@ fn needs_settings(line: &CommandLine, terminal: Terminal) -> bool {
 }
 
 /// The table whose rows a command writes, so that a filter can name its columns.
-fn table_of(line: &CommandLine) -> Option<Table> {
-    match &line.command {
-        Command::Export(export) => export.table(line.common.output.as_deref()),
+fn table_of(command: &Command, output: Option<&Path>) -> Option<Table> {
+    match command {
+        Command::Export(export) => export.table(output),
         Command::Records(_) => Some(Table::Records),
         Command::List(list) if list.exchanges && !list.fields.is_empty() => Some(Table::Exchanges),
-        Command::Live(LiveArgs { session, .. }) | Command::Proxy(ProxyArgs { session, .. }) if session.records => {
-            Some(Table::Records)
+        Command::Live(LiveArgs { session, .. }) | Command::Proxy(ProxyArgs { session, .. }) => {
+            table_of(&session.command()?, output)
         }
         _ => None,
     }

@@ -10,7 +10,7 @@ use super::args::ShowArgs;
 use super::context::Context;
 use super::exit::End;
 use super::formats::ShowFormat;
-use super::reading::{self, FormatTraits};
+use super::reading::{self, FormatTraits, Printer};
 use super::terminal::log;
 
 pub(super) fn run(arguments: &ShowArgs, context: &Context) -> anyhow::Result<End> {
@@ -37,7 +37,7 @@ pub(super) fn run(arguments: &ShowArgs, context: &Context) -> anyhow::Result<End
             let write: reading::Write<'_> = &|input, options, out| tree_text::write(input, preface, options, out);
             reading::read_as(FormatTraits::browsed(), write, context)
         }
-        ShowFormat::Text => reading::read(&tree_text::FORMAT, context),
+        ShowFormat::Text => Printer::browsed(&tree_text::FORMAT).run(context),
         ShowFormat::Html => {
             let (traits, subject) =
                 (FormatTraits { is_whole: true, ..FormatTraits::default() }, context.input.subject());

@@ -1,6 +1,6 @@
 //! Tips for arguments that were taken for captures, but are the values of options or the addresses of brokers.
 
-use std::path::{PathBuf, is_separator};
+use std::path::{Path, PathBuf, is_separator};
 
 use kafkascope_pipeline::Numbers;
 use kafkascope_protocol::protocol::Catalog;
@@ -31,6 +31,9 @@ pub(super) fn tip(files: &[PathBuf], filter: Option<&str>, catalog: &Catalog, er
     }
     if missing.iter().any(|word| looks_like_path(word)) {
         return None;
+    }
+    if first == "any" || Path::new("/sys/class/net").join(first).is_symlink() {
+        return Some(format!("to capture from this interface, use: -i {}", quoted(first)));
     }
     let whole = filter.into_iter().chain(missing).collect::<Vec<_>>().join(" ");
     let parsed = Filter::parse(&whole, catalog, &Zone::default()).ok()?;

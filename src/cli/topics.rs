@@ -180,6 +180,13 @@ impl TopicSources {
         Some(following)
     }
 
+    /// Asks the brokers again after a long stream was copied, because nothing has looked for new ids meanwhile.
+    pub(super) fn catch_up(&self) {
+        if let Some(failure) = self.brokers.ask_due(Instant::now()).and_then(Result::err) {
+            self.terminal.note(&failure);
+        }
+    }
+
     /// The option that gets missing names. Beside a login, it has no address from the capture, which would get that.
     pub(super) fn hint(&self, names: &TopicNames) -> String {
         if self.brokers.has_client_settings() {

@@ -3,6 +3,7 @@
 //!
 //! Tests are skipped without the privileges for capturing.
 
+mod commands;
 mod saved_names;
 mod start;
 

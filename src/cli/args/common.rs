@@ -20,8 +20,8 @@ pub(crate) struct Common {
     pub(crate) capture: CaptureOptions,
     /// Write to FILE instead of standard output
     ///
-    /// An existing file is replaced when the command has finished. After an error or ctrl-c it is unchanged. But if the
-    /// input is live, followed or piped, most commands replace it at the start.
+    /// An existing file is only replaced when the command has its result. But a command that prints live, followed or
+    /// piped messages as they arrive replaces it at the start.
     #[arg(short, long, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,
     /// Write JSON
@@ -109,8 +109,8 @@ pub(crate) struct CaptureOptions {
     pub(crate) jobs: Option<NonZeroUsize>,
     /// Decrypt TLS with a key log (SSLKEYLOGFILE format)
     ///
-    /// Can be repeated. The key log in the environment variable SSLKEYLOGFILE is always used. With `live`, `--follow`
-    /// and pipes, the file need not exist yet.
+    /// Can be repeated. The key log in the environment variable SSLKEYLOGFILE is always used. With an interface,
+    /// `--follow` and pipes, the file need not exist yet.
     #[arg(long, value_name = "FILE", help_heading = DECODING)]
     pub(crate) keylog: Vec<PathBuf>,
     /// Take topic names from kafka://HOST:PORT or a path

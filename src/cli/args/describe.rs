@@ -27,7 +27,7 @@ pub(crate) struct DescribeArgs {
 /// The options that choose subjects, in `describe` and `check`.
 #[derive(Debug, Args)]
 pub(crate) struct ScopeArgs {
-    /// Follow the clients with this id or address; `*` matches anything
+    /// Follow clients by id or address; `*` is a wildcard
     #[arg(long, value_name = "ID", value_parser = Pattern::wildcard)]
     client: Option<Pattern>,
     /// Follow a group: its members, topics and brokers

@@ -13,7 +13,7 @@ use crate::cli::file_type::FileType;
 use crate::cli::formats::Format as _;
 
 /// Arguments of `export`.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[command(after_help = format!("{SHAPES_HEADING}:\n{SHAPES}\n\n{EXAMPLES}"))]
 pub(crate) struct ExportArgs {
     #[command(flatten)]
@@ -37,7 +37,7 @@ pub(crate) struct ExportArgs {
     pub(crate) exchanges: bool,
     /// Write a row for each record, as --table records does
     #[arg(long, conflicts_with_all = ["table", "exchanges"], hide_short_help = true)]
-    records: bool,
+    pub(super) records: bool,
     /// Rows: messages, exchanges, batches, records, fields
     ///
     /// For jq, databases and spreadsheets: the columns are the same for every capture. A record has a row each time that

@@ -12,6 +12,7 @@ use kafkascope_findings::Severity;
 use kafkascope_proxy::address::Address;
 use kafkascope_proxy::client_config::Setting;
 
+use super::interface::LimitArgs;
 use super::session::SessionArgs;
 use super::shared::severity;
 
@@ -92,6 +93,8 @@ pub(crate) struct ProxyArgs {
     pub(crate) wait: Duration,
     #[command(flatten)]
     pub(crate) session: SessionArgs,
+    #[command(flatten)]
+    pub(crate) limits: LimitArgs,
 }
 
 impl ProxyArgs {

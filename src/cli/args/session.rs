@@ -1,25 +1,25 @@
 //! Arguments that `live` and `proxy` share.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::Args;
 use clap::builder::ArgPredicate;
-use kafkascope_base::quantity::duration;
 use kafkascope_findings::Severity;
 use kafkascope_formats::format::Format;
+use kafkascope_formats::records::RecordsFormat;
+use kafkascope_formats::tables::Table;
 
 use super::export::message_format;
-use super::shared::{severity, size};
+use super::shared::{Files, severity, size};
+use super::{Command, ExportArgs, ExportFormat, ListArgs, RecordsArgs};
 
-// Headings in the help.
+/// Heading in the help.
 const RECORDING: &str = "Recording";
-const LIMITS: &str = "Limits";
 
 /// Those that exclude `--check`.
 const OTHER_OUTPUTS: [&str; 7] = ["list", "fields", "exchanges", "records", "describe", "events", "export"];
 
-/// What to print and to save, and when to stop.
+/// What to print and to save.
 #[derive(Debug, Args)]
 #[allow(clippy::struct_excessive_bools, reason = "options without a value")]
 pub(crate) struct SessionArgs {
@@ -93,16 +93,6 @@ pub(crate) struct SessionArgs {
     #[arg(long, value_name = "N", default_value_t = 10, allow_negative_numbers = true, requires = "keep_on",
           value_parser = clap::value_parser!(u32).range(1..), help_heading = RECORDING)]
     pub(crate) keep_max: u32,
-    /// Stop after N packets
-    #[arg(long, value_name = "N", allow_negative_numbers = true, help_heading = LIMITS,
-          value_parser = clap::value_parser!(u64).range(1..))]
-    pub(crate) packets: Option<u64>,
-    /// Stop after TIME: 90s, 15m, 8h
-    #[arg(long, value_name = "TIME", value_parser = duration, allow_negative_numbers = true, help_heading = LIMITS)]
-    pub(crate) duration: Option<Duration>,
-    /// Stop after capturing SIZE bytes: 500M, 2G
-    #[arg(long, value_name = "SIZE", value_parser = size, allow_negative_numbers = true, help_heading = LIMITS)]
-    pub(crate) size: Option<u64>,
 }
 
 impl SessionArgs {
@@ -110,5 +100,23 @@ impl SessionArgs {
     pub(crate) fn asks_to_print(&self) -> bool {
         let Self { check, describe, events, list, records, exchanges, export, .. } = *self;
         check || describe || events || list || records || exchanges || export.is_some() || !self.fields.is_empty()
+    }
+
+    /// The command that prints the same. None for `--check` and `--describe`, which report again and again.
+    pub(crate) fn command(&self) -> Option<Command> {
+        if self.check || self.describe {
+            return None;
+        }
+        let Self { exchanges, events, .. } = *self;
+        let fields = self.fields.clone();
+        if self.records && fields.is_empty() {
+            let format = if self.export.is_some() { RecordsFormat::Ndjson } else { RecordsFormat::Text };
+            return Some(Command::Records(RecordsArgs { files: Files::default(), format }));
+        }
+        let Some(format) = self.export.map(ExportFormat::Messages) else {
+            return Some(Command::List(ListArgs { exchanges, events, fields, ..ListArgs::default() }));
+        };
+        let table = self.records.then_some(Table::Records);
+        Some(Command::Export(ExportArgs { format: Some(format), exchanges, table, fields, ..ExportArgs::default() }))
     }
 }

@@ -13,7 +13,7 @@ pub(super) const DECODING: &str = "Decoding";
 pub(super) const DISPLAY: &str = "Display";
 
 /// Captures to read.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(crate) struct Files {
     /// Capture file; `-` reads standard input
     ///

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use clap::{Arg, Command};
+use kafkascope_live::filter_syntax::{self, is_capture_filter};
 use kafkascope_query::filter::literal;
 
-use super::capture_filter::{self, is_capture_filter};
 use super::secrets::without_secret;
 use super::table::{FOREIGN_OPTIONS, ForeignOption, KCAT, TSHARK};
 
@@ -77,9 +77,10 @@ impl Line {
         if tool == TSHARK && has_foreign("-e") && !has_foreign("-T") {
             return None;
         }
-        if line.foreign_command.is_some() && line.fallback == Some("records") && !line.is_live() {
+        if line.foreign_command.is_some() && line.fallback == Some("records") && !line.is_session() {
             line.take_topics();
         }
+        line.replace_live();
         if tool != KCAT {
             line.find_trailing_filter();
         } else if line.has(&["--group"]) && line.positional.iter().any(|word| exists(word)) {
@@ -190,7 +191,7 @@ impl Line {
     /// tcpdump and tshark take the words after the options as a filter.
     fn find_trailing_filter(&mut self) {
         let first = self.positional.iter().rposition(|word| exists(word)).map_or(0, |last| last + 1);
-        if self.is_live() || first == 0 && !self.has(&["-r", "--read", "--tour"]) {
+        if self.is_session() || first == 0 && !self.has(&["-r", "--read", "--tour"]) && !self.has_interface() {
             return;
         }
         let text = self.positional.get(first..).unwrap_or_default().join(" ");
@@ -211,13 +212,36 @@ impl Line {
         self.options.extract_if(.., |(name, _)| names.contains(&&**name)).last().map(|it| it.1.unwrap_or_default())
     }
 
-    fn is_live(&self) -> bool {
+    fn has_interface(&self) -> bool {
+        self.has(&["-i", "--interface", "--pid", "--ssh"])
+    }
+
+    fn is_session(&self) -> bool {
         [self.named.as_deref(), self.wanted].iter().any(|command| matches!(command, Some("live" | "proxy")))
-            || self.has(&["-i", "--interface"])
+    }
+
+    /// If `live` can't print what the line asks for, it becomes a line for the command that can.
+    fn replace_live(&mut self) {
+        let mode = ["records", "check", "describe"].into_iter().find(|mode| self.has(&[&format!("--{mode}")]));
+        let Some(command) = self.wanted.or(mode).or(self.fallback) else { return };
+        let is_beyond_live = self.has(&["--format", "--columns", "--table", "--by", "--interval", "--group"])
+            || matches!(command, "show" | "stats" | "packets")
+            || matches!(command, "check" | "describe") && self.has(&["--json"]);
+        if !is_beyond_live || self.named.as_deref() != Some("live") || self.has(&["-w", "--write"]) {
+            return;
+        }
+        self.take(&[&format!("--{command}")]);
+        if !self.has_interface() && !self.positional.is_empty() {
+            let interface = self.positional.remove(0);
+            self.add("-i", Some(interface));
+        }
+        self.named = Some(command.to_owned());
+        self.is_misleading = true;
     }
 
     pub(super) fn has_input(&self) -> bool {
-        self.is_live()
+        self.is_session()
+            || self.has_interface()
             || !self.positional.is_empty()
             || self.rest.len() > 1
             || self.has(&["-r", "--read", "--tour", "--list", "--explain"])
@@ -239,7 +263,7 @@ impl Line {
             self.positional.push("FILE".to_owned());
             self.remarks.push("FILE is your capture".to_owned());
         }
-        let command = if self.is_live() { Some(self.live_command()) } else { self.file_command() };
+        let command = if self.is_session() { Some(self.live_command()) } else { self.file_command() };
         let mut words = Vec::from_iter(command);
         let filter = conjunction(&self.filters).map(|filter| ("-Y".to_owned(), Some(filter)));
         for (name, value) in self.options.drain(..).chain(filter) {
@@ -265,17 +289,6 @@ impl Line {
     fn live_command(&mut self) -> String {
         self.positional.extend(conjunction(&self.capture_filter));
         let (is_json, view) = (self.take(&["--json"]).is_some(), self.wanted.or(self.fallback));
-        let has_details = view.is_some()
-            && self.take(&["--format", "--columns", "--table", "--by", "--interval", "--group"]).is_some();
-        if let Some(view) = view.filter(|view| has_details || matches!(*view, "show" | "stats" | "packets")) {
-            self.remarks.retain(|remark| {
-                !self
-                    .foreign_options
-                    .iter()
-                    .any(|(_, it)| it.ours.starts_with(view) && !it.remark.is_empty() && remark.ends_with(it.remark))
-            });
-            self.remarks.push(format!("`kafkascope {view}` comes closer, but needs a capture; save one with -w"));
-        }
         if is_json && self.take(&["--list", "--events", "--check", "--describe"]).is_some() {
             self.remarks
                 .push("live, JSON has messages, exchanges or records; for the rest, save a capture with -w".to_owned());
@@ -283,7 +296,6 @@ impl Line {
         match view {
             Some("show") => self.add("--export", Some("tree".to_owned())),
             _ if is_json => self.add("--export", None),
-            Some("stats") => self.add("--describe", None),
             Some("live" | "proxy" | "packets") | None => {}
             Some(view) => self.add(&format!("--{view}"), None),
         }
@@ -291,9 +303,10 @@ impl Line {
         if is_proxy { "proxy" } else { "live" }.to_owned()
     }
 
-    fn file_command(&mut self) -> Option<String> {
+    /// A file has been captured already, so the options of a capture become filters.
+    fn filter_instead_of_capturing(&mut self) {
         for filter in &self.capture_filter {
-            match capture_filter::translate(filter) {
+            match filter_syntax::translate(filter) {
                 Some(filter) => self.filters.push(filter),
                 None => self.remarks.push("the capture filter is left out; use -f with ip.addr or tcp.port".to_owned()),
             }
@@ -303,6 +316,14 @@ impl Line {
         }
         if let Some(packets) = self.take(&["--packets"]) {
             self.filters.push(format!("frame.number<={packets}"));
+        }
+    }
+
+    fn file_command(&mut self) -> Option<String> {
+        if !self.has_interface() {
+            self.filter_instead_of_capturing();
+        } else if let Some(filter) = conjunction(&self.capture_filter) {
+            self.add("--capture-filter", Some(filter));
         }
         if let Some(file) = self.take(&["-w"]) {
             if file != "-" {

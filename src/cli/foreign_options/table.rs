@@ -48,6 +48,7 @@ pub(super) static FOREIGN_OPTIONS: &[ForeignOption] = &[
     row(ANY, "--format", "json ndjson jsonl", "--json", ""),
     row(ANY, "--format", "csv", "export? --format=csv", ""),
     row(ANY, "--format", "parquet", "export? --format=parquet", ""),
+    row(ANY, "--format", "value", "records? --format=value", ""),
     row(ANY, "--csv", "", "export? --format=csv", ""),
     row(ANY, "-o --output", "json ndjson jsonl yaml jsonpath=*", "--json", NO_FORMAT),
     row(ANY, "-o --output", "csv", "export? --format=csv", NO_FORMAT),

@@ -1,4 +1,3 @@
-use super::capture_filter::translate;
 use super::table::FOREIGN_OPTIONS;
 use crate::cli::args::Command;
 use crate::cli::parser::parse;
@@ -14,7 +13,7 @@ fn rewrites_lines_for_live_traffic() {
     for (typed, meant) in [
         ("-D", "live"),
         ("-i lo -C 1000 -G 60 -w a", "live -i lo --ring-size 1000M -w a"),
-        ("-i lo --check --json", "live -i lo --export"),
+        ("-i lo --check --json", "check -i lo --format json"),
         ("-ni lo -Y topic=a.secrets&&partition=0", "live -i lo -f 'topic=a.secrets&&partition=0'"),
         ("-i eth0 -nn -s0 port 9092", "live -i eth0 port 9092"),
         ("-nni lo -B 4096 -C 100 -W 5 -w a", "live -i lo --buffer 4096KiB --ring-size 100M --ring-files 5 -w a"),
@@ -22,7 +21,9 @@ fn rewrites_lines_for_live_traffic() {
         ("live lo -a duration:3", "live --duration 3s lo"),
         ("-i lo -b filesize:500 -b files:3 -w a", "live -i lo --ring-size 500kB --ring-files 3 -w a"),
         ("-i lo -t port 9092", "live -i lo port 9092"),
-        ("-i lo -V", "live -i lo --export=tree"),
+        ("-i lo -V", "show -i lo"),
+        ("live lo port 1 --records --format value", "records --format value -i lo --capture-filter 'port 1'"),
+        ("stats -ni lo -a duration:3 port 1", "stats -i lo --duration 3s --capture-filter 'port 1'"),
         ("-i lo -t orders", "live -i lo --records -f topic=orders"),
         ("-b localhost:9092 -L", "proxy -- kcat -b localhost:9092 -L"),
         ("-Cb k -X sasl.password=a=b", "proxy -- kcat -Cb k -X 'sasl.password=***'"),
@@ -62,22 +63,6 @@ fn every_row_leads_to_a_valid_line() {
             let leads_on = |start| error(format!("{start} {name} {value}").trim()).is_none_or(|it| it.contains("try:"));
             assert!(["-", "-i lo -w a --ring-size 1M", "-q"].into_iter().any(leads_on), "{name} {value}");
         }
-    }
-}
-
-#[test]
-fn translates_capture_filters() {
-    for (typed, meant) in [
-        ("tcp dst port 1 or 2 and host ::1", Some("(tcp.dstport==1 or tcp.dstport==2) and ipv6.addr==::1")),
-        (
-            "tcp and !(src net 10.0.0.0/8 or portrange 1-2)",
-            Some("tcp and not (ip.src==10.0.0.0/8 or tcp.port in {1..2})"),
-        ),
-        ("udp port 53", None),
-        ("net 10", None),
-        ("src or dst port 1", None),
-    ] {
-        assert_eq!(translate(typed).as_deref(), meant);
     }
 }
 

@@ -13,7 +13,6 @@ use kafkascope_findings::{Severity, Thresholds};
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_os::process;
 use kafkascope_pages::html::Contents;
-use kafkascope_protocol::values::Patience;
 use kafkascope_proxy::client_config::{ClientConfig, Redirect};
 use kafkascope_proxy::command::{ClientCommand, Redirected};
 use kafkascope_proxy::tap::Feed;
@@ -96,7 +95,7 @@ pub(super) fn run(
     });
     if let Some(recording) = &recording {
         recording.relay.wait();
-        recording.note_topics(context);
+        recording.note_topics();
     }
     for note in notes.take() {
         log(&note);
@@ -189,8 +188,8 @@ impl Report {
             let omissions = input.omissions();
             let mut summary = findings::write(input, &check, &options, &mut text)?;
             if let Some(recording) = recording {
-                recording.count_skipped(&mut summary, context);
-                Recording::note_filter(omissions.as_deref(), context);
+                recording.count_skipped(&mut summary);
+                recording.note_filter(omissions.as_deref());
             }
             drops.set(summary.drops);
             let written = if context.output.is_named() { out.write_all(&text) } else { io::stderr().write_all(&text) };
@@ -203,8 +202,7 @@ impl Report {
             Some(recording) => captures.add_live("proxy", recording.relay.start(feed, DEFAULT_BACKLOG), Reread::No)?,
             None => captures.add_live("proxy", feed, Reread::No)?,
         }
-        // Packets are dropped while nothing reads them.
-        let traits = FormatTraits { is_whole: true, patience: Patience::Brief, ..FormatTraits::default() };
+        let traits = FormatTraits { is_whole: true, ..FormatTraits::default() };
         match reading::write(captures, self.keys, traits, format, context) {
             Err(error) if !exit::is_broken_pipe(&error) => Err(error),
             _ => Ok(Outcome { verdict: check.verdict.get(), drops: drops.get() }),

@@ -34,7 +34,7 @@ pub(super) struct Started {
 
 pub(super) fn start(arguments: &ProxyArgs, config: ClientConfig, context: &Context) -> anyhow::Result<Started> {
     let warnings = warnings(arguments, &config);
-    let (tap, feed) = Tap::new(Limits { packets: arguments.session.packets, bytes: arguments.session.size });
+    let (tap, feed) = Tap::new(Limits { packets: arguments.limits.packets, bytes: arguments.limits.size });
     let options = ProxyOptions {
         bootstrap: config.bootstrap,
         connector: Arc::new(config.connector),

@@ -126,27 +126,28 @@ impl Brokers {
         Some(format!("the capture has another cluster id, {other}, than kafka://{}, which has {own}", broker.address))
     }
 
-    /// Asks each broker whose turn has come, if an id has no name. Returns what went wrong, unless it did so before.
+    /// Asks the brokers again if an id has no name. Returns what went wrong, unless it did so before.
     fn ask_again(&self, names: &TopicNames, now: Instant) -> Option<String> {
         if names.unnamed() == 0 {
             return None;
         }
-        let is_due = |broker: &&Broker| now.saturating_duration_since(broker.last_asked) >= INTERVAL;
-        let due: Vec<Address> =
-            self.state().brokers.iter().filter(is_due).map(|broker| broker.address.clone()).collect();
-        if due.is_empty() {
-            return None;
-        }
-        let mut failure = None;
-        for address in due {
-            match self.ask(&address) {
-                Ok(pairs) => self.add_late_names(&pairs),
-                Err(error) => failure = Some(format!("no new topic names from {error}; the capture goes on")),
-            }
-        }
+        let failure = self.ask_due(now)?.err().map(|failure| format!("{failure}; the capture goes on"));
         let note = failure.or_else(|| note_on_unnamed(names));
         let earlier = std::mem::replace(&mut self.state().last_note, note.clone());
         note.filter(|note| Some(note) != earlier.as_ref())
+    }
+
+    /// Asks each broker whose turn has come. None if there is no such broker.
+    pub(super) fn ask_due(&self, now: Instant) -> Option<Result<(), String>> {
+        let is_due = |broker: &&Broker| now.saturating_duration_since(broker.last_asked) >= INTERVAL;
+        let due: Vec<Address> =
+            self.state().brokers.iter().filter(is_due).map(|broker| broker.address.clone()).collect();
+        let ask = |address| {
+            let pairs = self.ask(address).map_err(|error| format!("no new topic names from {error}"))?;
+            self.add_late_names(&pairs);
+            Ok(())
+        };
+        due.iter().map(ask).reduce(Result::and)
     }
 
     /// Like [`Brokers::note_on_cluster`], but only once.

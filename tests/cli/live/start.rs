@@ -30,9 +30,18 @@ impl Host {
     }
 
     pub(super) fn start(&self, arguments: &str) -> Child {
+        self.run(&format!("live {arguments}"))
+    }
+
+    pub(super) fn run(&self, line: &str) -> Child {
+        self.command(line).spawn().unwrap()
+    }
+
+    pub(super) fn command(&self, line: &str) -> Command {
         let mut command = Command::new(self.path("kafkascope"));
-        command.arg("live").args(arguments.split(' ')).current_dir(&self.0).env("PATH", self.0.path());
-        command.stdout(Stdio::null()).stderr(File::create(self.path("errors")).unwrap()).spawn().unwrap()
+        command.args(line.split(' ')).current_dir(&self.0).env("PATH", self.0.path());
+        command.stdout(Stdio::null()).stderr(File::create(self.path("errors")).unwrap());
+        command
     }
 
     /// Waits for the end, and returns standard error.

@@ -59,6 +59,8 @@ pub(super) struct Trial {
     pub(super) beside: &'static str,
     pub(super) capture: &'static str,
     pub(super) is_on_terminal: bool,
+    /// The command gets the capture from an interface.
+    is_live: bool,
 }
 
 impl Default for Trial {
@@ -68,7 +70,7 @@ impl Default for Trial {
 }
 
 pub(super) fn with(value: &'static str, effect: Effect) -> Trial {
-    Trial { value, effect, beside: "", capture: SMALL, is_on_terminal: false }
+    Trial { value, effect, beside: "", capture: SMALL, is_on_terminal: false, is_live: false }
 }
 
 pub(super) fn flag(effect: Effect) -> Trial {
@@ -165,7 +167,8 @@ pub(super) fn input(command: &str, trial: &Trial) -> String {
     match command {
         "live" | "layout" | "explain" | "encode" if trial.capture.is_empty() => String::new(),
         // The trial names the host itself.
-        "live" if trial.value == "broker7" => String::new(),
+        _ if trial.value == "broker7" => String::new(),
+        _ if trial.is_live => "--ssh here".to_owned(),
         "live" => "--ssh here".to_owned(),
         "proxy" => format!("{BROKER} {}", other_input.unwrap_or_default()),
         "schema fetch" => format!("https://{CLOSED}"),
@@ -216,7 +219,7 @@ pub(super) fn holds_anyway(command: &str, option: &str) -> bool {
 
 /// The trial of an option that is in the help of a command.
 pub(super) fn on_pipe(command: &str, option: &str) -> Option<Trial> {
-    own(command, option).or_else(|| common(command, option))
+    own(command, option).or_else(|| of_interface(option)).or_else(|| common(command, option))
 }
 
 /// Reports show few keys, values and names, so the options for decoding are seen through a filter.
@@ -358,11 +361,28 @@ fn limits_the_wait_for_a_broker(option: &str) {
     assert!(String::from_utf8_lossy(&log).contains("no broker has answered within 7 ms"), "{}", log.escape_ascii());
 }
 
+/// All commands share the code for these, so `live` stands for them in the trials that need time.
+fn of_interface(option: &str) -> Option<Trial> {
+    let trial = match option {
+        "--interface" => with("eth7", Shows("eth7")),
+        "--capture-filter" => with("port~4711", Shows("(port 4711)")),
+        "--duration" => flag(SeenBy(endless::ends_after_a_time)),
+        "--packets" => with("10", Changes("other arguments of tcpdump")),
+        "--size" => flag(SeenBy(endless::ends_after_a_size)),
+        // No process has an id beyond 2^22. Capturing in a namespace needs privileges.
+        "--pid" => return Some(with("4194305", IsRead("process 4194305")).of("")),
+        "--ssh" => with("broker7", Shows("broker7.visited")),
+        "--snaplen" => with("4711", Shows("4711")),
+        "--buffer" => with("3", Shows("-B 3072")),
+        "--promiscuous" => flag(Changes("other arguments of tcpdump")),
+        _ => return None,
+    };
+    Some(Trial { is_live: true, ..trial })
+}
+
 fn of_session(option: &str) -> Option<Trial> {
     Some(match option {
-        "--interface" => with("eth7", Shows("eth7")),
         "--list" => flag(SeenBy(endless::prints_lines_on_a_terminal)),
-        "--duration" => flag(SeenBy(endless::ends_after_a_time)),
         "--records" => flag(Shows("k3")),
         "--check" => flag(Changes("findings")),
         "--describe" => flag(Changes("descriptions")),
@@ -377,14 +397,6 @@ fn of_session(option: &str) -> Option<Trial> {
         "--keep-max" => {
             with("7", Shows("of at most 7")).beside("-w a.pcapng --ring-size 1M --ring-files 2 --keep-on note").of(TOUR)
         }
-        "--packets" => with("10", Changes("fewer messages")),
-        "--size" => flag(SeenBy(endless::ends_after_a_size)),
-        // No process has an id beyond 2^22. Capturing in a namespace needs privileges.
-        "--pid" => with("4194305", IsRead("process 4194305")).of(""),
-        "--ssh" => with("broker7", Shows("broker7.visited")),
-        "--snaplen" => with("4711", Shows("4711")),
-        "--buffer" => with("3", Shows("3072")),
-        "--promiscuous" => flag(Changes("other arguments of tcpdump")),
         "--listen" => with("127.0.0.1:0", Hides(":9900")).beside("--duration 1ms"),
         "--advertise" => with("[::1]", Shows("bootstrap.servers=[::1]:")).beside(BRIEFLY),
         "-X" => {

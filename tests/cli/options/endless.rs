@@ -36,6 +36,15 @@ fn a_count_on_a_terminal_ends_the_capture_and_its_recording() {
     assert_eq!(saved.lines().count(), 5);
 }
 
+#[test]
+fn open_browses_an_interface_up_to_its_limit() {
+    let fixtures = endless();
+    let line = "open --ssh here -i eth7 --capture-filter port~9092 --duration 2s";
+    let Some(terminal) = terminal::start(&fixtures, "open-live", line) else { return };
+    terminal.expect(&["here:eth7", " 32 messages"]);
+    wait_until("the end of tcpdump", || fs::exists(fixtures.path("ended")).unwrap());
+}
+
 /// Without the option, the terminal UI would open, and wait for a key after the end of the capture.
 pub(super) fn prints_lines_on_a_terminal(option: &str) {
     let fixtures = endless();

@@ -98,7 +98,8 @@ fn try_on_screen(fixtures: &Fixtures, option: &Arg) {
 fn options_of_the_terminal_ui_work_or_get_a_note() {
     let fixtures = Fixtures::new();
     let (_, options) = commands().into_iter().find(|(command, _)| command == "open").unwrap();
-    for option in &options {
+    // `endless` tries the options of an interface, which can't be given beside a file.
+    for option in options.iter().filter(|option| option.get_help_heading() != Some("Live capture")) {
         if !option.is_hide_set() {
             try_on_screen(&fixtures, option);
             continue;

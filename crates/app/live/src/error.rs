@@ -6,7 +6,7 @@ use std::path::Path;
 use kafkascope_traffic::capture::CaptureError;
 
 use super::tool::Tool;
-use super::{EXIT_NAMESPACE, EXIT_NOT_PERMITTED, EXIT_UNAVAILABLE};
+use super::{EXIT_NAMESPACE, EXIT_NOT_PERMITTED, EXIT_UNAVAILABLE, permission};
 
 /// Why capturing fails. Contains output of other programs, which may have any characters.
 #[derive(Debug, thiserror::Error)]
@@ -26,11 +26,11 @@ pub enum LiveError {
         message: String,
     },
     /// The user isn't allowed to capture.
-    #[error("cannot capture on {interface}: permission denied; run: {remedy}")]
+    #[error("cannot capture on {interface}: permission denied; {remedy}")]
     NotPermitted {
         /// The interface.
         interface: String,
-        /// A command that fixes this.
+        /// What to do about it.
         remedy: String,
     },
     /// The program can't be started.
@@ -72,8 +72,11 @@ impl LiveError {
             Some(interface) if is_refused => {
                 // For `any`, macOS creates an interface. Only root may do that, whatever the rights on any file.
                 let needs_root = lower.contains("siocifcreate") || (cfg!(target_os = "macos") && interface == "any");
-                let remedy =
-                    if needs_root { format!("sudo kafkascope live {}", quoted(interface)) } else { remedy(tool) };
+                let remedy = if needs_root {
+                    format!("run: sudo kafkascope live {}", quoted(interface))
+                } else {
+                    permission::remedy(tool.path())
+                };
                 Self::NotPermitted { interface: interface.to_owned(), remedy }
             }
             _ if tool.is_own() => Self::Failed { what, message },
@@ -147,20 +150,6 @@ pub(super) fn group_advice(mode: u32, group: u32) -> Option<String> {
 #[cfg(not(unix))]
 fn execution_advice(_: &Path, _: &io::Error) -> Option<String> {
     None
-}
-
-/// Returns a command that allows the program to capture.
-fn remedy(tool: &Tool) -> String {
-    let path = tool.path().canonicalize().unwrap_or_else(|_| tool.path().to_owned());
-    let path = quoted(&path.display().to_string());
-    if cfg!(target_os = "linux") {
-        format!("sudo setcap cap_net_raw,cap_net_admin=eip {path}")
-    } else if cfg!(windows) {
-        // Npcap can be installed for administrators only.
-        "powershell Start-Process cmd -Verb RunAs".to_owned()
-    } else {
-        "sudo chown $(id -un) /dev/bpf*".to_owned()
-    }
 }
 
 /// Quotes an argument for a POSIX shell.

@@ -2,9 +2,9 @@
 //!
 //! Capturing needs privileges, so a separate program does it, and its output is read like any piped capture. This is
 //! `kafkascope-capture`, which is installed next to this program; if it is missing or was built without libpcap,
-//! dumpcap or tcpdump is used. [`Live::start`] starts it and returns its output as a [`Feed`], which can also be
-//! saved to files. [`Live::start_in`] does the same in the network namespace of a [`Process`], and [`Remote`] on another
-//! host. A [`Relay`] keeps a recording independent of whatever shows its packets, and a [`Switch`] stops and starts both.
+//! dumpcap or tcpdump is used. [`Place::start`] starts it on this host, in the network namespace of a process, or on
+//! another host. Its output is a [`Feed`], which can also be saved to files.
+//! A [`Relay`] keeps a recording independent of whatever shows its packets, and a [`Switch`] stops and starts both.
 //! An [`OwnLogin`] keeps our own password out of all of them.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
@@ -16,8 +16,11 @@ mod clock;
 mod drops;
 mod error;
 mod filter;
+pub mod filter_syntax;
 mod listening;
 mod own_login;
+mod permission;
+mod place;
 mod process;
 mod program;
 mod recorder;
@@ -46,6 +49,7 @@ use kafkascope_traffic::pcapng::{self, Resolution};
 pub use listening::Listening;
 use own_login::Masked;
 pub use own_login::OwnLogin;
+pub use place::Place;
 pub use process::Process;
 use program::{Program, wait_for};
 pub use recorder::{Keeper, Kept, Recorder, Ring, TopicSaver};
@@ -201,31 +205,12 @@ fn list(tool: &Tool) -> Result<Vec<String>, LiveError> {
 }
 
 impl Live {
-    /// Starts a capturing program and waits until it has opened the interface.
-    ///
-    /// # Errors
-    /// When there is no such program, or it can't capture.
-    pub fn start(options: &LiveOptions) -> Result<Self, LiveError> {
-        Self::start_unless(options, &|| false)
-    }
-
-    /// Like [`Live::start`], with a way to end the wait.
-    #[doc(hidden)]
-    pub fn start_unless(options: &LiveOptions, is_over: IsOver<'_>) -> Result<Self, LiveError> {
+    fn start(options: &LiveOptions, is_over: IsOver<'_>) -> Result<Self, LiveError> {
         Self::start_any(&format!("capture on {}", options.interface), tool::installed(), options, is_over)
     }
 
     /// Starts a capture in the network namespace of a process. When the process ends, so does the feed.
-    ///
-    /// # Errors
-    /// Like [`Live::start`], and when the user isn't allowed to enter the namespace.
-    pub fn start_in(process: Process, options: &LiveOptions) -> Result<Self, LiveError> {
-        Self::start_in_unless(process, options, &|| false)
-    }
-
-    /// Like [`Live::start_in`], with a way to end the wait.
-    #[doc(hidden)]
-    pub fn start_in_unless(process: Process, options: &LiveOptions, is_over: IsOver<'_>) -> Result<Self, LiveError> {
+    fn start_in(process: Process, options: &LiveOptions, is_over: IsOver<'_>) -> Result<Self, LiveError> {
         let what = format!("capture in process {}", process.id());
         // Without another namespace to enter, the program may use the rights of its file.
         let tools = if process.shares_network() { Some(tool::installed()) } else { tool::installed_for(process.id()) };

@@ -4,14 +4,18 @@
 
 use std::fs;
 use std::sync::{Arc, Mutex};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use kafkascope_base::text::sanitize;
+use kafkascope_base::threads;
 
 use super::{DEFAULT_FILTER, DEFAULT_SNAP_LENGTH, Process, lock};
 
 /// The system is asked at most this often, because it answers with all of its interfaces.
 const REFRESH: Duration = Duration::from_millis(200);
+/// How often a command that prints looks whether its interface is down.
+const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The interface and the capture filter of a live capture.
 #[derive(Debug, Clone)]
@@ -66,6 +70,21 @@ impl Listening {
     /// Whether the interface is known to be switched off or without a carrier.
     pub fn is_down(&self) -> bool {
         self.link.as_ref().is_some_and(|link| link.is_down())
+    }
+
+    /// From now on, says when the interface is down, and when it is back. The capturing program just goes silent.
+    pub fn report_link(&self, report: fn(&str)) {
+        let Some(link) = self.link.clone() else { return };
+        threads::spawn(move || {
+            loop {
+                for (is_down, state) in [(true, "down"), (false, "up again")] {
+                    while link.is_down() != is_down {
+                        thread::sleep(REPORT_INTERVAL);
+                    }
+                    report(&format!("the interface {} is {state}", sanitize(&link.interface)));
+                }
+            }
+        });
     }
 }
 

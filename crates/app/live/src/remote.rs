@@ -68,8 +68,7 @@ impl Remote {
     }
 
     /// The clock of that host.
-    #[doc(hidden)]
-    pub fn clock(&self) -> Clock {
+    pub(super) fn clock(&self) -> Clock {
         self.clock
     }
 
@@ -79,16 +78,7 @@ impl Remote {
     }
 
     /// Starts the capture and waits until the interface is open.
-    ///
-    /// # Errors
-    /// When the program or the connection fails.
-    pub fn start(self) -> Result<Live, LiveError> {
-        self.start_unless(&|| false)
-    }
-
-    /// Like [`Remote::start`], with a way to end the wait.
-    #[doc(hidden)]
-    pub fn start_unless(self, is_over: IsOver<'_>) -> Result<Live, LiveError> {
+    pub(super) fn start(self, is_over: IsOver<'_>) -> Result<Live, LiveError> {
         let command = self.command();
         let (program, stdout) = self.shell.run(&command);
         Live::open(Capturing::new(self.tool, program, true, &self.options), stdout, &self.options, is_over)

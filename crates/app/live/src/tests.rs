@@ -308,13 +308,7 @@ fn interprets_errors_of_each_program() {
     ));
     let refused = of(&own, EXIT_NOT_PERMITTED, &["socket: Operation not permitted"]);
     assert!(matches!(refused, LiveError::NotPermitted { .. }));
-    if cfg!(target_os = "linux") {
-        assert_eq!(
-            refused.to_string(),
-            "cannot capture on eth0: permission denied; run: sudo setcap cap_net_raw,cap_net_admin=eip \
-             '/opt/my tools/kafkascope-capture'"
-        );
-    }
+    assert!(refused.to_string().starts_with("cannot capture on eth0: permission denied; "), "{refused}");
     let message = of(&own, 1, &["there is no such interface; there are lo"]).to_string();
     assert_eq!(message, "cannot capture on eth0: there is no such interface; there are lo");
     // Messages of tcpdump 4.99 and dumpcap 4.0.

@@ -76,7 +76,7 @@ pub(super) fn try_tools<T>(
             Err(LiveError::NotPermitted { remedy, .. })
                 if let Some(LiveError::CannotRun { program, message }) = &refusal =>
             {
-                let message = format!("{message}; {} may not capture either, unless you run: {remedy}", tool.name());
+                let message = format!("{message}; {} may not capture either; {remedy}", tool.name());
                 return Err(LiveError::CannotRun { program: program.clone(), message });
             }
             outcome => return outcome,
@@ -99,6 +99,12 @@ pub(super) fn installed() -> Vec<Tool> {
         [Some(program), whole].into_iter().flatten().filter_map(|path| path.parent().map(Path::to_path_buf))
     });
     let beside: Vec<PathBuf> = beside.collect();
+    let find = |kind: Kind| find_program(kind.name(), if kind == Kind::Own { &beside } else { &[] });
+    KINDS.into_iter().filter_map(|kind| find(kind).map(|path| Tool::new(kind, path))).collect()
+}
+
+/// Looks for a program in the `first` folders, and then in those of the system.
+pub(super) fn find_program(name: &str, first: &[PathBuf]) -> Option<PathBuf> {
     let on_path: Vec<PathBuf> = std::env::var_os("PATH").iter().flat_map(std::env::split_paths).collect();
     // These folders aren't on the PATH of normal users.
     let system: Vec<PathBuf> = if cfg!(windows) {
@@ -106,13 +112,9 @@ pub(super) fn installed() -> Vec<Tool> {
     } else {
         ["/usr/sbin", "/sbin", "/usr/local/sbin"].map(PathBuf::from).into()
     };
-    let find = |kind: Kind| {
-        let name = format!("{}{}", kind.name(), std::env::consts::EXE_SUFFIX);
-        let own = beside.iter().filter(|_| kind == Kind::Own);
-        let mut folders = own.chain(&on_path).chain(&system).filter(|folder| !folder.as_os_str().is_empty());
-        folders.find_map(|folder| Some(folder.join(&name)).filter(|path| path.is_file()))
-    };
-    KINDS.into_iter().filter_map(|kind| find(kind).map(|path| Tool::new(kind, path))).collect()
+    let name = format!("{name}{}", std::env::consts::EXE_SUFFIX);
+    let folders = first.iter().chain(&on_path).chain(&system).filter(|folder| !folder.as_os_str().is_empty());
+    folders.map(|folder| folder.join(&name)).find(|path| path.is_file())
 }
 
 impl Tool {

@@ -568,6 +568,11 @@ impl Captures {
         !self.description().can_look_ahead()
     }
 
+    /// Whether packets are lost while nothing reads them, as those of an interface or a proxy.
+    pub fn is_live(&self) -> bool {
+        self.inputs.iter().any(|input| matches!(input.arrival, Arrival::Live))
+    }
+
     /// Whether reading must keep up with the traffic. Unlike the flow of a pipe, this never depends on timing.
     pub(crate) fn must_keep_up(&self) -> bool {
         self.inputs.iter().any(|input| matches!(input.arrival, Arrival::Live | Arrival::FollowedFile))

@@ -1,4 +1,4 @@
-//! Turns pipes into files, for reports whose filter has to know the whole capture before its first message.
+//! Turns pipes and live captures into files, for commands that have to know the whole capture before its first message.
 
 use std::io;
 
@@ -9,15 +9,16 @@ use crate::capture::arrival::Arrival;
 use crate::capture::rewindable::Rewindable;
 
 impl Captures {
-    /// Reads the pipes among unread captures to their end, and replaces them with temporary copies, which can be read ahead.
-    /// If the disk can't take them, they stay pipes, and start over. Live captures stay as they are.
+    /// Reads the streams among unread captures to their end, and replaces them with temporary copies, which can be read ahead.
+    /// If the disk can't take them, they stay streams, and start over. Files that are followed stay as they are.
     ///
     /// Also returns the errors that the copies can't repeat, such as damaged compression. A copy ends at its error.
     ///
     /// # Errors
     /// If a capture can't be opened again.
     pub fn into_copies(mut self, reread: Reread) -> Result<(Self, Vec<Damage>), OpenError> {
-        if self.must_keep_up() || self.inputs.iter().all(|input| input.start.is_none()) {
+        let is_followed = self.inputs.iter().any(|input| matches!(input.arrival, Arrival::FollowedFile));
+        if is_followed || self.inputs.iter().all(|input| input.start.is_none()) {
             return Ok((self, Vec::new()));
         }
         let starts: Vec<Option<Rewindable>> = self.inputs.iter_mut().map(|input| input.start.take()).collect();
@@ -35,7 +36,12 @@ impl Captures {
         }
 
         let is_complete = !is_full();
-        let mut copies = Self { stopped_before_header: self.stopped_before_header, log: self.log, ..Self::new() };
+        let mut copies = Self {
+            stopped_before_header: self.stopped_before_header,
+            system_buffer: self.system_buffer.filter(|_| !is_complete),
+            log: self.log,
+            ..Self::new()
+        };
         for (input, start) in self.inputs.into_iter().zip(starts) {
             let Input { source, file, arrival, .. } = input;
             let name = source.name();

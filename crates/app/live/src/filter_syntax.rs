@@ -1,9 +1,33 @@
-//! Capture filters, see pcap-filter(7), where a filter of ours is expected.
+//! Recognizes capture filters, see pcap-filter(7), among the words of a command line. Only libpcap can validate them.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
-/// Whether a text is a capture filter, and can't be one of ours.
-pub(super) fn is_capture_filter(text: &str) -> bool {
+/// Whether an argument is the start of a filter instead of an interface.
+pub fn starts_filter(word: &str) -> bool {
+    const KEYWORDS: &str = "arp broadcast dst ether geneve greater host icmp icmp6 inbound ip ip6 len less mpls \
+                            multicast net not outbound port portrange pppoes proto sctp src tcp udp vlan";
+    word.is_empty()
+        || word.contains(|character: char| character.is_whitespace() || "([!<>=&|".contains(character))
+        || KEYWORDS.split(' ').any(|keyword| keyword == word)
+}
+
+/// The capture filter for a bare port or address.
+pub fn filter_for(word: &str) -> Option<String> {
+    if let Ok(port) = word.strip_prefix(':').unwrap_or(word).parse::<u16>() {
+        return Some(format!("port {port}"));
+    }
+    if let Ok(address) = word.parse::<IpAddr>() {
+        return Some(format!("host {address}"));
+    }
+    if let Ok(address) = word.parse::<SocketAddr>() {
+        return Some(format!("host {} and port {}", address.ip(), address.port()));
+    }
+    let (host, port) = word.split_once(':').filter(|(host, _)| !host.contains(' '))?;
+    Some(format!("host {host} and port {}", port.parse::<u16>().ok()?))
+}
+
+/// Whether a text is a capture filter, and can't be a filter of messages.
+pub fn is_capture_filter(text: &str) -> bool {
     let words = words(text);
     let is_value = |word: &str| {
         let is_keyword = |it: &str| it.eq_ignore_ascii_case(word);
@@ -18,8 +42,8 @@ pub(super) fn is_capture_filter(text: &str) -> bool {
     !compares && !text.contains(['"', '\'']) && words.array_windows().any(is_primitive)
 }
 
-/// The same as a filter of ours, if it only names addresses and ports.
-pub(super) fn translate(text: &str) -> Option<String> {
+/// The same as a filter of messages, if it only names addresses and ports.
+pub fn translate(text: &str) -> Option<String> {
     let (mut filter, mut groups) = (String::new(), vec![(0, false)]);
     let (mut direction, mut is_complete) = (None, false);
     let words = words(text);
@@ -82,4 +106,25 @@ fn condition(value: &str, direction: Option<&str>) -> Option<String> {
 
 fn words(text: &str) -> Vec<String> {
     text.replace('(', " ( ").replace(')', " ) ").replace('!', " ! ").split_whitespace().map(str::to_owned).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn translates_capture_filters() {
+        for (typed, meant) in [
+            ("tcp dst port 1 or 2 and host ::1", Some("(tcp.dstport==1 or tcp.dstport==2) and ipv6.addr==::1")),
+            (
+                "tcp and !(src net 10.0.0.0/8 or portrange 1-2)",
+                Some("tcp and not (ip.src==10.0.0.0/8 or tcp.port in {1..2})"),
+            ),
+            ("udp port 53", None),
+            ("net 10", None),
+            ("src or dst port 1", None),
+        ] {
+            assert_eq!(translate(typed).as_deref(), meant);
+        }
+    }
 }
