@@ -1,5 +1,7 @@
 //! `kafkascope export --table`.
 
+mod uncompressed_size;
+
 use std::path::Path;
 use std::{fs, str};
 

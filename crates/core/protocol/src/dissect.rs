@@ -577,6 +577,13 @@ pub trait Visitor<'p> {
         let _ = span;
     }
 
+    /// The size in bytes of the last [`Part::Compressed`] after decompression. It isn't called if damage or a limit has
+    /// kept some of the data from being decompressed.
+    #[inline]
+    fn uncompressed_size(&mut self, size: u32) {
+        let _ = size;
+    }
+
     /// Contents of the decompressed buffer that is entered next.
     #[inline]
     fn inflated(&mut self, bytes: &[u8]) {

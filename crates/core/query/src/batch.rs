@@ -5,7 +5,8 @@ pub mod text;
 
 use std::sync::Arc;
 
-use kafkascope_protocol::dissect::{BatchInfo, DecodedValue, TopicId};
+use kafkascope_protocol::dissect::{BatchInfo, Codec, DecodedValue, TopicId};
+use kafkascope_protocol::wire::batch::RECORD_BATCH_OVERHEAD;
 use kafkascope_traffic::conversation::Message;
 
 use self::history::BatchHistory;
@@ -24,6 +25,8 @@ pub struct Batch {
     /// Number of records found.
     pub records: u64,
     pub size: u64,
+    /// The size of its data after decompression. `None` unless it is compressed, and all of it could be decompressed.
+    pub(crate) inflated_size: Option<u32>,
     pub producer_id: Option<i64>,
     pub producer_epoch: Option<i64>,
     pub base_sequence: Option<i64>,
@@ -39,6 +42,17 @@ impl Batch {
     /// The id of its topic, if its message has it or the messages up to that one have shown it.
     pub fn topic_id_in(&self, message: &Message<'_, '_>) -> Option<TopicId> {
         self.topic_id.or_else(|| message.topic_id(self.topic.as_deref()?))
+    }
+
+    /// The bytes of its records without compression, if they are known.
+    pub fn uncompressed_size(&self) -> Option<u64> {
+        let info = self.info?;
+        if info.codec() != Codec::NONE {
+            return self.inflated_size.map(u64::from);
+        }
+        // A legacy message is a record as a whole: a compressed message contains it with its header.
+        let header = if info.magic < 2 { 0 } else { RECORD_BATCH_OVERHEAD };
+        self.size.checked_sub(header as u64)
     }
 
     /// Position of the record that was found last, from 0.

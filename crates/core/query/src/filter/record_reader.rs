@@ -415,6 +415,13 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
         }
     }
 
+    fn uncompressed_size(&mut self, size: u32) {
+        // A payload may be compressed too, inside or outside of records.
+        if self.in_batch && self.depth == 0 {
+            self.batch.inflated_size = Some(size);
+        }
+    }
+
     fn record(&mut self, offset: i64, timestamp: i64) {
         self.selection.outside_of_record = self.selection.met();
         self.start_record(offset, timestamp);

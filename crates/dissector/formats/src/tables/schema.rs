@@ -229,6 +229,9 @@ static BATCHES: &[Spec] = &[
     ABORTED,
     field("forwarded"),
     TOPIC_ID,
+    column("uncompressed_size", ColumnType::Int, |row| {
+        row.batch.uncompressed_size().map_or(CellRef::Null, CellRef::count)
+    }),
 ];
 
 static RECORDS: &[Spec] = &[

@@ -48,6 +48,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         if let Some(error) = error {
             self.fault("records", "bytes", at, FaultKind::Inflate { codec, error, inflated });
         }
+        if outcome.result.is_ok() {
+            self.visitor.uncompressed_size(inflated);
+        }
         if !buffer.is_empty() {
             self.buffers += 1;
             let compressed = data.len() as u32;
