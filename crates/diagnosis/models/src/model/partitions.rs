@@ -50,7 +50,7 @@ pub use self::commits::{Commits, Committed, Committer, FirstOffset};
 pub use self::cursors::{Cursor, Cursors};
 pub(crate) use self::freshness::EDGE;
 use self::freshness::Freshness;
-pub use self::lag::{Consumers, Lag, PartitionLag, sum_of_lags};
+pub use self::lag::{Consumers, Lag, LagScope, PartitionLag, sum_of_lags};
 pub use self::landmarks::{Contrast, Landmark, Landmarks};
 pub use self::log::{Cut, Log, Truncation};
 pub use self::out_of_range::OutOfRange;

@@ -28,8 +28,8 @@ pub(super) struct Freshness {
     pub commits: HashSet<(Symbol, Place)>,
     /// The groups that still have members. The offsets of any other can be reset or deleted.
     pub active_groups: HashSet<Symbol>,
-    /// The groups that may have offsets in partitions for which the capture has none.
-    pub partly_seen_groups: HashSet<Symbol>,
+    /// The topics in which each group may have offsets in partitions for which the capture has none.
+    pub partly_seen_topics: HashMap<Symbol, HashSet<Symbol>>,
 }
 
 /// What the capture would show in its last moments.
@@ -111,8 +111,10 @@ impl<'m> Sight<'m> {
             if has_coordinator && !has_other_members && self.is_watched_to_end(group.last_contact) {
                 whole_groups.insert(name);
             }
-            if !self.has_all_offsets(&group, has_coordinator) {
-                freshness.partly_seen_groups.insert(name);
+            for (&topic, seen) in &group.topics {
+                if !self.has_all_offsets(topic, seen, has_coordinator) {
+                    freshness.partly_seen_topics.entry(name).or_default().insert(topic);
+                }
             }
         }
         for (&(group, place), committed) in partitions.commits.all.rows() {
@@ -242,12 +244,10 @@ impl Sight<'_> {
     }
 
     /// Without its size, a topic may have further partitions, whose commits only the coordinator gets.
-    fn has_all_offsets(&self, group: &GroupSight, has_coordinator: bool) -> bool {
-        group.topics.iter().all(|(&topic, seen)| {
-            let leadership = self.models.nodes.leadership((topic, 0));
-            let has_size = leadership.is_some_and(|leadership| !leadership.replicas().is_empty());
-            (has_size || has_coordinator) && seen.with_offset >= self.size(topic)
-        })
+    fn has_all_offsets(&self, topic: Symbol, seen: &TopicSight, has_coordinator: bool) -> bool {
+        let leadership = self.models.nodes.leadership((topic, 0));
+        let has_size = leadership.is_some_and(|leadership| !leadership.replicas().is_empty());
+        (has_size || has_coordinator) && seen.with_offset >= self.size(topic)
     }
 
     /// Whether the client that would commit next is still in touch with the coordinator.

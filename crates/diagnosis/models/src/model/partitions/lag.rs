@@ -3,6 +3,8 @@
 use std::net::SocketAddr;
 
 use foldhash::HashMap;
+use foldhash::fast::RandomState;
+use indexmap::IndexMap;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::measured::{Bound, Measured};
 
@@ -16,12 +18,22 @@ use crate::observation::{Place, Symbol};
 /// end at the same instant, and any commit can be as old as this default of `auto.commit.interval.ms`.
 const MAX_COMMIT_AGE: Duration = Duration::from_seconds(5);
 
-/// The lag of a group in all partitions, from its commits.
+/// The lag of a group in the partitions of a [`LagScope`], from its commits.
 #[derive(Debug, Clone, Copy)]
 pub struct Lag {
     pub total: Option<Measured<u64>>,
     /// The number of partitions that have a committed offset, but no known lag.
     pub unknown: u64,
+}
+
+/// The partitions in which the lags of a group are added up.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct LagScope {
+    pub group: Symbol,
+    /// `None` stands for all topics.
+    pub topic: Option<Symbol>,
+    /// `None` stands for all numbers.
+    pub partition: Option<i64>,
 }
 
 /// The lag of a group in one partition.
@@ -90,21 +102,42 @@ impl Partitions {
 
     /// The lag of each group in the topics that aren't gone.
     pub fn group_lags(&self, is_gone: impl Fn(Symbol) -> bool) -> HashMap<Symbol, Lag> {
-        let mut by_group = HashMap::<Symbol, Vec<_>>::default();
-        for PartitionLag { group, place: (topic, _), lag } in self.lags() {
+        let sums = self.summed_lags(|group, _| LagScope { group, topic: None, partition: None }, is_gone);
+        sums.into_iter().map(|(scope, lag)| (scope.group, lag)).collect()
+    }
+
+    /// Adds up the lags that have the same scope, without those in topics that are gone.
+    pub fn summed_lags(
+        &self,
+        scope_of: impl Fn(Symbol, Place) -> LagScope,
+        is_gone: impl Fn(Symbol) -> bool,
+    ) -> Vec<(LagScope, Lag)> {
+        let mut by_scope = IndexMap::<LagScope, Vec<_>, RandomState>::default();
+        for PartitionLag { group, place: place @ (topic, _), lag } in self.lags() {
             if !is_gone(topic) {
-                by_group.entry(group).or_default().push(lag);
+                by_scope.entry(scope_of(group, place)).or_default().push(lag);
             }
         }
-        let mut sums = HashMap::default();
-        for (group, mut lags) in by_group {
+        let mut sums = Vec::new();
+        for (scope, mut lags) in by_scope {
             let unknown = lags.iter().filter(|lag| lag.is_none()).count() as u64;
-            if self.freshness.partly_seen_groups.contains(&group) {
+            if self.may_lack_offsets(scope) {
                 lags.push(None);
             }
-            sums.insert(group, Lag { total: sum_of_lags(lags), unknown });
+            sums.push((scope, Lag { total: sum_of_lags(lags), unknown }));
         }
         sums
+    }
+
+    /// Whether a group may have an offset within a scope, in a partition for which the capture has none.
+    fn may_lack_offsets(&self, LagScope { group, topic, partition }: LagScope) -> bool {
+        let Some(partly_seen) = self.freshness.partly_seen_topics.get(&group) else { return false };
+        let is_unseen = |place| self.commits.get(group, place).is_none() && !self.commits.has_none(group, place);
+        let may_lack_in = |topic| partition.is_none_or(|number| is_unseen((topic, number)));
+        match topic {
+            Some(topic) => partly_seen.contains(&topic) && may_lack_in(topic),
+            None => partly_seen.iter().copied().any(may_lack_in),
+        }
     }
 
     /// The consumer with the largest fetch lag, and that lag.
