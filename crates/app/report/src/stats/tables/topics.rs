@@ -108,10 +108,11 @@ pub(super) fn add_deleted<'a, R: 'a>(
     column.counts(Counted::Name);
 }
 
-/// Arranges a table of topics or partitions for terminals: the notes follow the names.
+/// Arranges a table with topics for terminals: the notes follow their names.
 pub(in crate::stats) fn set_note_beside_name(table: &mut Table) {
-    if let Some(position) = table.columns.iter().position(|column| column.heading.title == NOTE)
-        && let Some(after_name) = table.columns.get_mut(1..=position)
+    if let Some(name) = table.columns.iter().position(|column| column.heading.key == "topic")
+        && let Some(note) = table.columns.iter().position(|column| column.heading.title == NOTE)
+        && let Some(after_name) = table.columns.get_mut(name + 1..=note)
     {
         after_name.rotate_right(1);
     }
