@@ -1,6 +1,8 @@
 //! `stats --by FIELD`, the tables of members and transactions, and the sizes and ages of records.
 //! `tests/other_tools/groupings.py` compares the sums with SQL.
 
+mod lag;
+
 use std::collections::BTreeMap;
 use std::io::Write;
 

@@ -6,6 +6,7 @@ mod connection_details;
 mod digest;
 mod entry;
 mod format;
+mod lag;
 mod overview;
 mod query;
 mod source;
@@ -23,6 +24,7 @@ use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::grouping::{Grouped, Grouping};
 use kafkascope_formats::rows::ChangedCells;
 use kafkascope_models::analysis::Analysis;
+use kafkascope_models::observation::Needs;
 use kafkascope_models::stats::Intervals;
 use kafkascope_pipeline::{self as pipeline, Input, Summary};
 use kafkascope_query::filter::Matcher;
@@ -30,6 +32,7 @@ use kafkascope_query::filter::Matcher;
 pub use self::connection_details::{ConnectionKey, ConnectionTable, connection_table};
 pub(crate) use self::digest::Digest;
 pub use self::format::StatsFormat;
+use self::lag::{GroupedWithModels, LagQuery};
 pub use self::overview::linked_overview;
 pub use self::query::Query;
 use self::query::Rows;
@@ -52,7 +55,7 @@ pub fn write<'p>(
         Printer { query, format, options, is_filtered: input.is_filtered(), changed: ChangedCells::default(), out };
     let summary = match &query.rows {
         Rows::View(view) => printer.view(input, *view),
-        Rows::Grouping(grouping) => printer.grouping(input, grouping),
+        Rows::Grouping(grouping, lag) => printer.grouping(input, grouping, *lag),
     }?;
     let changed_cells = printer.changed.note().map(|count| format!("{count}; --format json has the exact values"));
     Ok(Summary { changed_cells, ..summary })
@@ -67,7 +70,16 @@ struct Printer<'a, 'p> {
     out: &'a mut dyn Write,
 }
 
-impl<'p> Printer<'_, 'p> {
+/// What a grouping has found.
+struct TopRows {
+    table: Table,
+    /// The number of rows before `--top`.
+    total: usize,
+    approximation: Option<String>,
+    summary: Summary,
+}
+
+impl<'a, 'p> Printer<'a, 'p> {
     fn view(&mut self, input: Input<'_, 'p>, view: StatsView) -> io::Result<Summary> {
         let options = self.options;
         let intervals = match view {
@@ -79,12 +91,7 @@ impl<'p> Printer<'_, 'p> {
         summary.limits.extend(analysis.limits());
 
         let is_text = self.format == StatsFormat::Text;
-        let is_for_programs = matches!(self.format, StatsFormat::Json | StatsFormat::Csv);
-        let source = Source {
-            always_names_cluster: !is_text,
-            is_for_programs,
-            ..Source::new(&analysis, options.decoding, &options.zone)
-        };
+        let source = self.source(&analysis);
         let Some(mut table) = view.table(&source) else {
             overview::write(&source, &summary, self.format, options, self.out)?;
             summary.uncounted_rows = self.unless_in_text(source.note_on_records);
@@ -114,22 +121,19 @@ impl<'p> Printer<'_, 'p> {
         Ok(summary)
     }
 
-    fn grouping(&mut self, input: Input<'_, 'p>, grouping: &Grouping) -> io::Result<Summary> {
-        let mut grouped = Grouped::new(grouping, self.options.decoding, input.filter().map(Matcher::filter));
+    fn grouping(&mut self, input: Input<'_, 'p>, grouping: &Grouping, lag: Option<LagQuery>) -> io::Result<Summary> {
         let filter = input.filter().map(|matcher| matcher.filter().clone());
-        let mut summary = pipeline::run_relayed(input, &mut grouped)?;
+        let grouped = Grouped::new(grouping, self.options.decoding, input.filter().map(Matcher::filter));
+        let TopRows { mut table, total, approximation, mut summary } = match lag {
+            Some(lag) => self.count_with_lag(input, grouped, lag),
+            None => self.count(input, grouped),
+        }?;
         summary.uncounted_rows = filter.and_then(|filter| {
             if grouping.counts_records() {
                 return filter.note_on_listed_records();
             }
             filter.note_on_counted_records().or_else(|| filter.note_on_counted_bytes())
         });
-        summary.limits.extend(grouped.limits());
-        let (mut table, total) =
-            grouped.top_rows(self.query.top, matches!(self.format, StatsFormat::Json | StatsFormat::Csv));
-        let approximation = grouped.approximation();
-        drop(grouped);
-
         if total > 0 {
             // Records may match although their message doesn't.
             summary.no_match = None;
@@ -146,9 +150,46 @@ impl<'p> Printer<'_, 'p> {
         Ok(summary)
     }
 
+    fn count(&self, input: Input<'_, 'p>, mut grouped: Grouped<'_, 'p>) -> io::Result<TopRows> {
+        let mut summary = pipeline::run_relayed(input, &mut grouped)?;
+        summary.limits.extend(grouped.limits());
+        let mut rows = grouped.ranked_rows();
+        let total = rows.len();
+        rows.truncate(self.query.top);
+        let table = grouped.table(&rows, self.is_for_programs());
+        Ok(TopRows { table, total, approximation: grouped.approximation(), summary })
+    }
+
+    fn count_with_lag(&self, input: Input<'_, 'p>, grouped: Grouped<'_, 'p>, lag: LagQuery) -> io::Result<TopRows> {
+        let analysis = Analysis::of_input(&input, self.options.decoding, Needs::LAG);
+        let mut report = GroupedWithModels { grouped: grouped.separating_clusters(), analysis };
+        let mut summary = pipeline::run_relayed(input, &mut report)?;
+        let GroupedWithModels { mut grouped, analysis } = report;
+        summary.limits.extend(grouped.limits().chain(analysis.limits()));
+        // The closing notes say which names the models have inferred.
+        summary.topics = analysis.models().names.topics().clone();
+        let (table, total) = lag.table(&mut grouped, &self.source(&analysis), self.query.top);
+        Ok(TopRows { table, total, approximation: grouped.approximation(), summary })
+    }
+
+    fn source<'s>(&self, analysis: &'s Analysis<'p>) -> Source<'s, 'p>
+    where
+        'a: 's,
+    {
+        Source {
+            always_names_cluster: self.format != StatsFormat::Text,
+            is_for_programs: self.is_for_programs(),
+            ..Source::new(analysis, self.options.decoding, &self.options.zone)
+        }
+    }
+
+    fn is_for_programs(&self) -> bool {
+        matches!(self.format, StatsFormat::Json | StatsFormat::Csv)
+    }
+
     /// The formats for people have the notes of their tables, and the others need them on standard error.
     fn unless_in_text(&self, note: Option<String>) -> Option<String> {
-        if matches!(self.format, StatsFormat::Json | StatsFormat::Csv) { note } else { None }
+        if self.is_for_programs() { note } else { None }
     }
 
     /// Writes a single table. People also get the `note` and, if the table is empty, are told which `contents` it lacks.

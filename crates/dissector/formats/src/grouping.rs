@@ -22,7 +22,7 @@ use std::io;
 
 use kafkascope_document as document;
 use kafkascope_pipeline::{Report, Unit};
-use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
+use kafkascope_protocol::dissect::{ClusterKey, DecodeOptions, TopicNames};
 use kafkascope_query::filter::{Filter, RowBits};
 
 pub use self::columns::{FieldColumns, FieldReader};
@@ -31,9 +31,10 @@ use self::dimension::Level;
 pub use self::inheritance::Giver;
 pub(crate) use self::inheritance::{Heir, Inheritance};
 pub(crate) use self::key::hex;
-use self::part::GroupingPart;
-use self::reader::GroupingRenderer;
+pub use self::part::GroupingPart;
+pub use self::reader::GroupingRenderer;
 use self::table::Table;
+pub use self::topic::RowTopic;
 
 /// The rows of a [`Grouping`].
 #[derive(Debug)]
@@ -45,6 +46,14 @@ pub struct Grouped<'g, 'p> {
     table: Table<'g>,
     /// The names at the end of the capture.
     topics: TopicNames,
+}
+
+/// What a row is about, in a grouping by group and by topic or partition.
+#[derive(Debug)]
+pub struct Subject<'a> {
+    pub group: &'a [u8],
+    pub topic: Option<RowTopic>,
+    pub partition: Option<i64>,
 }
 
 impl<'g, 'p> Grouped<'g, 'p> {
@@ -64,9 +73,31 @@ impl<'g, 'p> Grouped<'g, 'p> {
         }
     }
 
-    /// The first `top` rows, and the number of all. Programs get a flag for deleted topics, and people a word.
-    pub fn top_rows(&self, top: usize, is_for_programs: bool) -> (document::Table, usize) {
-        self.table.top_rows(top, is_for_programs)
+    /// Gives topics with one name in several clusters a row each. Otherwise they share one.
+    #[must_use]
+    pub fn separating_clusters(mut self) -> Self {
+        self.table.separates_clusters = true;
+        self
+    }
+
+    /// The numbers of all rows, in the order of the grouping.
+    pub fn ranked_rows(&self) -> Vec<usize> {
+        self.table.ranked()
+    }
+
+    /// The number of a subject's row, which is added if no message has counted in it. The report must be finished.
+    pub fn row_of(&mut self, subject: &Subject<'_>) -> usize {
+        self.table.row_of(subject)
+    }
+
+    /// The cluster of a row's topic, if [clusters are separated](Self::separating_clusters).
+    pub fn cluster(&self, row: usize) -> Option<ClusterKey> {
+        self.table.cluster(row)
+    }
+
+    /// The table of the rows with these numbers. Programs get a flag for deleted topics, and people a word.
+    pub fn table(&self, rows: &[usize], is_for_programs: bool) -> document::Table {
+        self.table.cells(rows, is_for_programs)
     }
 
     /// Says which counts are approximate, if there were too many values to keep them all.

@@ -7,6 +7,7 @@ use kafkascope_document::Heading;
 use kafkascope_formats::grouping::Grouping;
 use kafkascope_protocol::protocol::Catalog;
 
+use super::lag::LagQuery;
 use super::view::{StatsTable, StatsView};
 
 /// Words for what a table is about, and the names that `--by` has for it.
@@ -30,10 +31,13 @@ static SHORT_NAMES: [Heading; 9] = [
     Heading::new("lag_client", "lag of client", 0),
 ];
 
+const NO_LAG: &str = "these rows have no lag\nFor lag, use one of these without further fields or --interval: \
+    --by group, --by group,topic, --by group,topic,partition, --by partition, --by member";
+
 #[derive(Debug)]
 pub struct Query {
     pub(super) rows: Rows,
-    /// The position of the column to sort by.
+    /// The position of the column to sort by, unless a [`LagQuery`] orders the rows.
     pub(super) sort: Option<usize>,
     pub(super) top: usize,
 }
@@ -41,18 +45,19 @@ pub struct Query {
 #[derive(Debug)]
 pub(super) enum Rows {
     View(StatsView),
-    Grouping(Grouping),
+    /// With the lag of its rows, if they have one.
+    Grouping(Grouping, Option<LagQuery>),
 }
 
 impl Query {
     /// Whether its rows count records instead of messages.
     pub fn counts_records(&self) -> bool {
-        matches!(&self.rows, Rows::Grouping(grouping) if grouping.counts_records())
+        matches!(&self.rows, Rows::Grouping(grouping, _) if grouping.counts_records())
     }
 
     /// Whether its rows come from fields of messages instead of the models.
     pub fn groups_by_fields(&self) -> bool {
-        matches!(self.rows, Rows::Grouping(_))
+        matches!(self.rows, Rows::Grouping(..))
     }
 
     /// A name of both a table and a field means the table, unless only the field has the column to sort by.
@@ -75,7 +80,11 @@ impl Query {
         let Some(sort) = sort else {
             let rows = match view {
                 Some(view) => Rows::View(view),
-                None => Rows::Grouping(grouping(by, interval, catalog)?),
+                None => {
+                    let grouping = grouping(by, interval, catalog)?;
+                    let lag = LagQuery::of(&grouping);
+                    Rows::Grouping(grouping, lag)
+                }
             };
             return Ok(Self { rows, sort: None, top });
         };
@@ -91,9 +100,19 @@ impl Query {
             }
         }
         let mut grouping = grouping(by, interval, catalog)?;
+        let mut lag = LagQuery::of(&grouping);
+        if let Some(lag) = &mut lag {
+            lag.order = lag.order_named(sort);
+        }
+        if lag.is_some_and(|lag| lag.order.is_some()) {
+            return Ok(Self { rows: Rows::Grouping(grouping, lag), sort: None, top });
+        }
         match grouping.sort_by(full_name(&grouping.columns(), sort)) {
-            Ok(column) => Ok(Self { rows: Rows::Grouping(grouping), sort: Some(column), top }),
-            Err(of_grouping) => Err(unknown_column(sort, &of_view.unwrap_or(of_grouping))),
+            Ok(column) => Ok(Self { rows: Rows::Grouping(grouping, lag), sort: Some(column), top }),
+            Err(mut of_grouping) => {
+                of_grouping.extend(lag.into_iter().flat_map(LagQuery::headings));
+                Err(unknown_column(sort, &of_view.unwrap_or(of_grouping)))
+            }
         }
     }
 }
@@ -146,6 +165,9 @@ fn about_tables(by: &[String], catalog: &Catalog) -> Option<String> {
 }
 
 fn unknown_column(name: &str, known: &[Heading]) -> String {
+    if name.eq_ignore_ascii_case("lag") {
+        return NO_LAG.to_owned();
+    }
     let keys: Vec<&str> = known.iter().map(|heading| &*heading.key).collect();
     let hint = did_you_mean(name, keys.iter().copied());
     format!("unknown column {name:?}{hint}\nThe columns are {}", keys.join(", "))

@@ -81,9 +81,16 @@ impl<'s, 'p> Source<'s, 'p> {
 
     /// Adds the column for the cluster of each row's topic or group.
     pub(super) fn add_cluster<'a, R: 'a>(&'a self, columns: &mut Columns<'a, R>, subject: fn(&R) -> Option<Symbol>) {
-        let names = &self.models.names;
-        let is_named = self.always_names_cluster || names.has_several_clusters();
-        let cluster = move |row: &R| if is_named { self.cluster_id(names.cluster(subject(row)?)) } else { None };
+        self.add_cluster_by_key(columns, move |row| Some(self.models.names.cluster(subject(row)?)));
+    }
+
+    pub(super) fn add_cluster_by_key<'a, R: 'a>(
+        &'a self,
+        columns: &mut Columns<'a, R>,
+        key: impl Fn(&R) -> Option<ClusterKey> + 'a,
+    ) {
+        let is_named = self.always_names_cluster || self.models.names.has_several_clusters();
+        let cluster = move |row: &R| if is_named { self.cluster_id(key(row)?) } else { None };
         columns.add("cluster", "Cluster", cluster).priority(1).counts(Counted::Name);
     }
 }

@@ -113,6 +113,11 @@ impl Grouping {
         self.level == Level::Records
     }
 
+    /// The fields that it groups by. An interval is [`Field::Time`].
+    pub fn fields(&self) -> impl Iterator<Item = &Field> {
+        self.dimensions.iter().map(|dimension| &dimension.field)
+    }
+
     /// What its rows consist of.
     pub fn unit(&self) -> &'static str {
         if self.counts_records() { "records" } else { "messages" }

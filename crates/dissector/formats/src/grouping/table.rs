@@ -12,14 +12,16 @@ use indexmap::map::Entry;
 use kafkascope_base::bounded::Recent;
 use kafkascope_document::{self as document, Cell, Columns, Counted, Filtering};
 use kafkascope_pipeline::Limit;
-use kafkascope_protocol::dissect::TopicNames;
+use kafkascope_protocol::dissect::{ClusterKey, TopicNames};
 use kafkascope_query::filter::Field;
 
+use super::Subject;
 use super::dimension::{Grouping, Level, Origin};
 use super::inheritance::Giver;
 use super::key::{self, Atom, NULL};
 use super::measure::{Measure, Totals};
 use super::part::{Head, Item, Load};
+use super::topic::RowTopic;
 
 const MAX_ROWS: usize = 1 << 17;
 /// Bytes of keys and histograms.
@@ -47,6 +49,8 @@ pub(super) struct Table<'g> {
     /// The rows in which each open connection counts, if there are such columns.
     open: Option<Recent<u64, Vec<Key>>>,
     has_uncounted_connections: bool,
+    /// Topics with one name in several clusters don't share a row.
+    pub(super) separates_clusters: bool,
     buffer: Vec<u8>,
 }
 
@@ -60,6 +64,8 @@ struct Row {
     /// Whether its topic is deleted, if it has one.
     is_deleted: Option<bool>,
     has_inferred_topic: bool,
+    /// The cluster of its topic, if the table [separates clusters](Table::separates_clusters).
+    cluster: Option<ClusterKey>,
 }
 
 /// A message can have several entries in a row, but it and its records and errors count only once.
@@ -84,6 +90,7 @@ impl<'g> Table<'g> {
             introductions: Recent::default(),
             open: grouping.measures.contains(&Measure::Open).then(Recent::default),
             has_uncounted_connections: false,
+            separates_clusters: false,
             buffer: Vec::new(),
         }
     }
@@ -197,7 +204,7 @@ impl<'g> Table<'g> {
 
     /// Joins the rows that turn out to be about one topic, and notes which topics are deleted. Call it after the last entry.
     pub(super) fn settle_topics(&mut self, names: &TopicNames) {
-        for (mentioned, mut row) in std::mem::take(&mut self.rows) {
+        for (mentioned, row) in std::mem::take(&mut self.rows) {
             let topic = key::values(&mentioned).find_map(key::mention).map(|mention| mention.topic(names));
             let mut key = Vec::new();
             for value in key::values(&mentioned) {
@@ -206,23 +213,61 @@ impl<'g> Table<'g> {
                     _ => key.extend_from_slice(value),
                 }
             }
-            // No column shows these values, but they keep the topics with one name apart.
-            if let Some(topic) = &topic {
-                Atom::Int(topic.generation.into()).write(&mut key);
-                Atom::Flag(topic.is_deleted).write(&mut key);
-            }
-            row.has_inferred_topic = topic.as_ref().is_some_and(|topic| topic.is_inferred);
-            row.is_deleted = topic.map(|topic| topic.is_deleted);
-            match self.rows.entry(key.into()) {
-                Entry::Vacant(place) => _ = place.insert(row),
-                Entry::Occupied(mut same) => {
-                    let same = same.get_mut();
-                    same.totals.absorb(&row.totals);
-                    same.missed = same.missed.max(row.missed);
-                    same.has_inferred_topic |= row.has_inferred_topic;
-                }
+            self.add_settled(key, topic.as_ref(), row);
+        }
+    }
+
+    /// The position of the row of a subject. Call it after the topics are settled.
+    pub(super) fn row_of(&mut self, subject: &Subject<'_>) -> usize {
+        let mut key = Vec::new();
+        for field in self.grouping.fields() {
+            let value = match field {
+                Field::Group => Some(Atom::Text(subject.group)),
+                Field::Topic => subject.topic.as_ref().map(|topic| Atom::text(&topic.name)),
+                Field::Partition => subject.partition.map(Atom::Int),
+                _ => None,
+            };
+            value.unwrap_or(Atom::Null).write(&mut key);
+        }
+        let known_rows = self.rows.len();
+        let position = self.add_settled(key, subject.topic.as_ref(), Row::default());
+        // A new row may have had messages, and been dropped.
+        if position == known_rows
+            && let Some((_, row)) = self.rows.last_mut()
+        {
+            row.missed = self.dropped;
+        }
+        position
+    }
+
+    /// Adds a row whose key has the final name of its topic, or joins it to the row that has the same values and topic.
+    /// Returns its position.
+    fn add_settled(&mut self, mut key: Vec<u8>, topic: Option<&RowTopic>, mut row: Row) -> usize {
+        if let Some(topic) = topic {
+            row.has_inferred_topic = topic.is_inferred;
+            row.is_deleted = Some(topic.is_deleted);
+            row.cluster = self.separates_clusters.then_some(topic.cluster);
+            // No field shows these values, but they keep the topics with one name apart.
+            Atom::Int(topic.generation.into()).write(&mut key);
+            Atom::Flag(topic.is_deleted).write(&mut key);
+            row.cluster.map_or(Atom::Null, |cluster| Atom::Int(cluster.0.into())).write(&mut key);
+        }
+        let entry = self.rows.entry(key.into());
+        let position = entry.index();
+        match entry {
+            Entry::Vacant(place) => _ = place.insert(row),
+            Entry::Occupied(mut same) => {
+                let same = same.get_mut();
+                same.totals.absorb(&row.totals);
+                same.missed = same.missed.max(row.missed);
+                same.has_inferred_topic |= row.has_inferred_topic;
             }
         }
+        position
+    }
+
+    pub(super) fn cluster(&self, position: usize) -> Option<ClusterKey> {
+        self.rows.get_index(position).and_then(|(_, row)| row.cluster)
     }
 
     pub(super) fn has_topics(&self) -> bool {
@@ -267,31 +312,39 @@ impl<'g> Table<'g> {
         });
     }
 
-    pub(super) fn top_rows(&self, top: usize, is_for_programs: bool) -> (document::Table, usize) {
+    /// The positions of all rows, in the order in which they are shown.
+    pub(super) fn ranked(&self) -> Vec<usize> {
         let mut ranks: Vec<(Cell, usize)> = self.rows.iter().map(|(key, row)| self.rank(key, row)).zip(0..).collect();
         ranks.sort_unstable_by(largest_first);
-        let mut rows: Vec<_> = ranks.into_iter().filter_map(|(_, position)| self.rows.get_index(position)).collect();
+        let mut positions: Vec<usize> = ranks.into_iter().map(|(_, position)| position).collect();
         if self.grouping.sort.is_none() && self.grouping.has(|it| matches!(it.origin, Origin::Interval(_))) {
-            let time = |key: &[u8]| key::values(key).next().map_or(Cell::Null, key::cell);
-            rows.sort_by(|(one, _), (other, _)| time(one).order(&time(other)));
+            let first_value = |position| self.rows.get_index(position).and_then(|(key, _)| key::values(key).next());
+            let time = |position| first_value(position).map_or(Cell::Null, key::cell);
+            positions.sort_by(|one, other| time(*one).order(&time(*other)));
         }
-        rows.truncate(top);
-        (self.columns(is_for_programs).table("Groups", &rows), self.rows.len())
+        positions
+    }
+
+    pub(super) fn cells(&self, positions: &[usize], is_for_programs: bool) -> document::Table {
+        let rows: Vec<_> = positions.iter().filter_map(|position| self.rows.get_index(*position)).collect();
+        self.columns(is_for_programs).table("Groups", &rows)
     }
 
     fn columns(&self, is_for_programs: bool) -> Columns<'_, (&Key, &Row)> {
         // A grouping only gets the selected messages, so none of its columns ever needs a mark.
-        let mut columns = Columns::<(&Key, &Row)>::new(Counted::Selected, Filtering::default());
+        let mut columns = Columns::<(&Key, &Row)>::new(Counted::Name, Filtering::default());
         let dimensions = self.grouping.columns().into_iter().take(self.grouping.dimensions.len());
         for (position, heading) in dimensions.enumerate() {
             columns.add_with_heading(heading, move |(key, _)| key::values(key).nth(position).map(key::cell).into());
         }
+        columns.start_counting(Counted::Selected);
         for measure in &self.grouping.measures {
             columns.add_with_heading(measure.column(), |(_, row)| measure.cell(&row.totals));
         }
         if self.dropped.is_some() {
             columns.add("approximate", "Approximate", |(_, row)| row.missed.is_some());
         }
+        columns.start_counting(Counted::Name);
         if self.has_topics() && is_for_programs {
             columns.add("deleted", "Note", |(_, row)| row.is_deleted);
         } else if self.rows.values().any(|row| row.is_deleted == Some(true)) {
@@ -350,6 +403,23 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_subject_without_messages_gets_a_row() {
+        let grouping = Grouping::new(&["partition", "group"].map(str::to_owned), None, &Catalog::builtin()).unwrap();
+        let mut table = Table::new(&grouping);
+        let mut key = Vec::new();
+        Atom::Int(0).write(&mut key);
+        Atom::text("billing").write(&mut key);
+        table.add(&Item::Message(Head { index: 1, ..Head::default() }), &[]);
+        table.add(&Item::Entry(Load::default()), &key);
+
+        let rows =
+            [0, 7].map(|number| table.row_of(&Subject { group: b"billing", topic: None, partition: Some(number) }));
+        let cells = table.cells(&rows, true);
+        assert_eq!(cells.column("partition").unwrap().cells, [Cell::Id(0), Cell::Id(7)]);
+        assert_eq!(cells.column("messages").unwrap().cells, [Cell::Int(1), Cell::Int(0)]);
+    }
+
+    #[test]
     fn finds_frequent_values_among_too_many() {
         let grouping = Grouping::new(&["correlation_id".to_owned()], None, &Catalog::builtin()).unwrap();
         let (mut table, mut exact) = (Table::new(&grouping), [0, 0]);
@@ -369,7 +439,7 @@ mod tests {
             table.add(&Item::Entry(Load::default()), &key);
             assert!(table.rows.len() <= MAX_ROWS);
         }
-        let (top, _) = table.top_rows(2, true);
+        let top = table.cells(&table.ranked()[..2], true);
         let columns = ["correlation_id", "messages", "approximate"].map(|key| top.column(key).unwrap());
         let rows = [0, 1].map(|row| columns.map(|column| column.cell(row).clone()));
         assert_eq!(rows[0], [Cell::Id(-1), Cell::Int(exact[0]), Cell::Flag(false)]);

@@ -22,14 +22,16 @@ pub(super) enum Home {
     OfBroker(SocketAddr),
 }
 
-/// A topic as its rows show it. Topics of several clusters can share a row.
+/// A topic as its rows show it.
 #[derive(Debug)]
-pub(super) struct RowTopic {
+pub struct RowTopic {
     /// Its id, if it has no name.
-    pub(super) name: String,
-    pub(super) generation: u32,
-    pub(super) is_deleted: bool,
-    pub(super) is_inferred: bool,
+    pub name: String,
+    pub cluster: ClusterKey,
+    /// 0 if it has no name.
+    pub generation: u32,
+    pub is_deleted: bool,
+    pub is_inferred: bool,
 }
 
 /// Stands in a key in place of the generation of a name.
@@ -126,13 +128,15 @@ impl<'a> Mention<'a> {
     pub(super) fn topic(self, names: &TopicNames) -> RowTopic {
         match self {
             Self::Named(home, generation, name) => {
-                let is_deleted = names.lifetime(home.cluster(names), name.as_bytes(), generation).is_deleted();
-                RowTopic { name: name.to_owned(), generation, is_deleted, is_inferred: false }
+                let cluster = home.cluster(names);
+                let is_deleted = names.lifetime(cluster, name.as_bytes(), generation).is_deleted();
+                RowTopic { name: name.to_owned(), cluster, generation, is_deleted, is_inferred: false }
             }
             Self::Id(home, id) => {
                 let Some(topic) = names.topic(id) else {
                     let is_deleted = names.lifetime_of_id(id).is_deleted();
-                    return RowTopic { name: self.text(), generation: 0, is_deleted, is_inferred: false };
+                    let cluster = home.cluster(names);
+                    return RowTopic { name: self.text(), cluster, generation: 0, is_deleted, is_inferred: false };
                 };
                 let row = Mention::Named(home, topic.generation, &topic.name).topic(names);
                 RowTopic { is_inferred: topic.is_inferred, ..row }
