@@ -63,9 +63,9 @@ def main() -> int:
 def print_grades(comparisons: list[Comparison]) -> None:
     counts = collections.Counter((kind, done.is_whole, grade) for done in comparisons for kind, grade in done.grades)
     for title, is_whole in (("whole captures", True), ("parts", False)):
-        print(f"\n{title:24}", *(f"{grade:>8}" for grade in GRADES))
+        print(f"\n{title:26}", *(f"{grade:>8}" for grade in GRADES))
         for kind in sorted({kind for kind, _, _ in counts}):
-            print(f"{kind:24}", *(f"{counts[kind, is_whole, grade]:8}" for grade in GRADES))
+            print(f"{kind:26}", *(f"{counts[kind, is_whole, grade]:8}" for grade in GRADES))
     print()
 
 

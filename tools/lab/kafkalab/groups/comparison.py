@@ -42,6 +42,7 @@ class Comparison:
         self.rebalances()
         self.groups()
         self.members_and_partitions()
+        self.lags_by_group()
         self.transactions()
         self.brokers()
         self.description()
@@ -140,6 +141,17 @@ class Comparison:
             partition = f"{self.topic(row)}-{row['partition']}"
             self.figure("partition", partition, row, "group_lag", self.lag([partition]))
 
+    def lags_by_group(self) -> None:
+        for fields in ("group,topic,partition", "group,topic", "group,partition"):
+            for row in self.table(fields):
+                names = [row[field] for field in fields.split(",")]
+                # Such a row counts messages that name no group, or no partition.
+                if None in names and row["lag"] is None:
+                    continue
+                partitions = [partition for partition in self.truth.commits if is_in_row(partition, row)]
+                subject = " ".join(map(str, names))
+                self.number(f"{fields} lag", subject, row["lag"], row["lag_bound"], self.lag(partitions))
+
     def topic(self, row: Row) -> str:
         return str(self.truth.topics.get(row["topic_id"], row["topic"]))
 
@@ -229,6 +241,12 @@ class Comparison:
             most = max([SLOW_MS, *(delay.most_ms for delay in own)])
             # The manual promises 1 %.
             self.figure("broker", row["broker"], row, "max_ms", Range(0.99 * least - 1, 1.01 * most + 1))
+
+
+def is_in_row(partition: str, row: Row) -> bool:
+    """A group only reads the topic that has its name."""
+    topic, _, number = partition.rpartition("-")
+    return bool(topic == row["group"] and int(number) == row.get("partition", int(number)))
 
 
 def offsets(changes: list[Change], period: Range) -> list[int | None]:
