@@ -117,7 +117,7 @@ impl Capture {
         let mut question = self.take_question();
         // Any later message of a stream may name a topic that the filter asks for.
         if question.filter.as_ref().is_some_and(Filter::asks_for_topics) {
-            (question.captures, question.early_damage) = question.captures.into_copies(Reread::No)?;
+            (question.captures, question.early_damage) = question.captures.into_copies(Reread::No, u64::MAX)?;
         }
         Report::new(question, &Only::default())
     }

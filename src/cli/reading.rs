@@ -170,17 +170,22 @@ fn waits_for_end(traits: FormatTraits, context: &Context) -> bool {
     traits.prints_at_end() && input.count.is_none() && !(has_last_message && input.interface.is_some())
 }
 
-/// Whether a command copies a stream to a file first, because any later message may name a topic that it needs earlier.
-/// Reports join ids and names at their end, so only a filter makes them need that.
-fn needs_copy(traits: FormatTraits, context: &Context) -> bool {
+/// How many bytes of a stream a command copies to a file before it decodes any, if it does. Only a file can be read ahead,
+/// for names of topics and for ids of clusters.
+fn copy_limit(traits: FormatTraits, context: &Context) -> Option<u64> {
     let input = &context.input;
+    if !waits_for_end(traits, context) {
+        return None;
+    }
     let filters_topics = input.filter.as_ref().is_some_and(Filter::asks_for_topics);
-    let needs_names = match input.interface {
-        Some(_) => filters_topics || traits.is_whole && !traits.is_report,
-        // The traffic of a proxy, which has no files, is decrypted and stays in memory.
-        None => filters_topics && !input.files.is_empty(),
-    };
-    needs_names && waits_for_end(traits, context)
+    if let Some(interface) = &input.interface {
+        // A report can do without a copy, so that must neither fill the disk nor cost packets. While it is decoded, up to as
+        // many bytes again wait in the system's buffer, and connections are given up when that is half full.
+        let quarter_of_buffer = (u64::from(interface.buffer) << 20) / 4;
+        return Some(if traits.is_report && !filters_topics { quarter_of_buffer } else { u64::MAX });
+    }
+    // The traffic of a proxy, which has no files, is decrypted and stays in memory.
+    (filters_topics && !input.files.is_empty()).then_some(u64::MAX)
 }
 
 /// Reports an unsuitable filter, and unreadable key logs and names of topics, before waiting for packets.
@@ -332,16 +337,14 @@ fn end_of(summary: &Summary) -> End {
     if summary.missed.messages > 0 { End::Partial } else { End::Done }
 }
 
-/// Copies the streams if the command has to wait for the names of topics. Also returns the damage that was found by that.
+/// Copies the streams if the command reads them ahead. Also returns the damage that was found by that.
 fn copy_if_needed(
     captures: Captures,
     traits: FormatTraits,
     context: &Context,
 ) -> anyhow::Result<(Captures, Vec<Damage>)> {
-    if !needs_copy(traits, context) {
-        return Ok((captures, Vec::new()));
-    }
-    let (copies, damage) = captures.into_copies(traits.reread())?;
+    let Some(limit) = copy_limit(traits, context) else { return Ok((captures, Vec::new())) };
+    let (copies, damage) = captures.into_copies(traits.reread(), limit)?;
     if copies.description().can_look_ahead() {
         interruption::end_of_input();
         context.input.topics.catch_up();

@@ -91,31 +91,29 @@ fn capture_all(host: &Host, line: &str) -> String {
     let child = host.run(&format!("{line} -i eth0"));
     wait_until("the last packet", || host.path("running").exists());
     interrupt(&child);
-    let errors = host.finish(child, Some(0));
-    fs::remove_file(host.path("running")).unwrap();
-    errors
+    host.finish(child, Some(0))
 }
 
-/// The names of this capture's topics come late, or can only be inferred.
 #[test]
 fn results_at_the_end_know_the_names_that_came_late() {
-    const CAPTURE: &str = "tests/data/topics/production.pcap.gz";
-    let host = replaying(CAPTURE);
-    let check = |line: &str| {
+    const INFERRED: &str = "tests/data/topics/production.pcap.gz";
+    const LATE: &str = "tests/data/topics/late-name.pcapng.gz";
+    let check = |(capture, line): (&str, &str)| {
+        let host = replaying(capture);
         let errors = capture_all(&host, &format!("{line} -o out"));
         assert_eq!(errors.matches("ctrl-c ends the capture").count(), 1, "{line}: {errors}");
         assert!(errors.lines().last().unwrap().contains(" packets read, 7 dropped, "), "{line}: {errors}");
-        let from_file = stdout(&line.split(' ').chain(["-q", CAPTURE]).collect::<Vec<_>>());
+        let from_file = stdout(&line.split(' ').chain(["-q", capture]).collect::<Vec<_>>());
         (fs::read_to_string(host.path("out")).unwrap() != from_file).then(|| format!("{line} differs"))
     };
-    let lines = [
-        "stats --by topic",
-        "stats --by host,client_id,topic -f topic=*e*",
-        "describe --format json",
-        "list --fold",
-        "export --pretty --fields index,topic",
+    let trials = [
+        (LATE, "check --all"),
+        (LATE, "stats --by host,client_id,topic -f topic=orders"),
+        (LATE, "export --pretty --fields index,topic"),
+        (INFERRED, "describe --format json"),
+        (INFERRED, "list --fold"),
     ];
-    report(&lines.into_iter().filter_map(check).collect::<Vec<_>>());
+    report(&trials.into_iter().filter_map(check).collect::<Vec<_>>());
 }
 
 #[test]

@@ -27,6 +27,7 @@ struct Recording {
     /// The first `copied` bytes.
     copy: Option<Spool>,
     copied: u64,
+    max_copied: u64,
     /// All that was read after these, unless it is forgotten.
     taken: Option<Vec<u8>>,
 }
@@ -34,7 +35,7 @@ struct Recording {
 impl Rewindable {
     /// Keeps what is read in memory, until another method decides about it.
     pub(super) fn new(reader: BoxedReader) -> Self {
-        let recording = Recording { reader, copy: None, copied: 0, taken: Some(Vec::new()) };
+        let recording = Recording { reader, copy: None, copied: 0, max_copied: 0, taken: Some(Vec::new()) };
         Self(Arc::new(Shared { recording: Mutex::new(recording), is_full: AtomicBool::new(false) }))
     }
 
@@ -43,20 +44,22 @@ impl Rewindable {
         self.lock().taken = None;
     }
 
-    /// Keeps all bytes in a temporary file, until that [is full](Rewindable::is_full).
-    pub(super) fn start_copy(&self) {
+    /// Keeps all bytes in a temporary file, until that has `limit` bytes or [is full](Rewindable::is_full).
+    pub(super) fn start_copy(&self, limit: u64) {
         let mut recording = self.lock();
         recording.copy = Spool::new().ok();
+        recording.max_copied = limit;
         self.save(&mut recording);
     }
 
-    /// Whether the copy has failed. Further bytes are kept in memory, so reading has to stop.
+    /// Whether the copy has ended. Further bytes are kept in memory, so reading has to stop.
     pub(super) fn is_full(&self) -> bool {
         self.0.is_full.load(Ordering::Relaxed)
     }
 
     fn save(&self, recording: &mut Recording) {
-        if let Recording { copy: Some(copy), copied, taken: Some(taken), .. } = recording
+        if let Recording { copy: Some(copy), copied, max_copied, taken: Some(taken), .. } = recording
+            && copied < max_copied
             && copy.append(taken).is_ok()
         {
             *copied += taken.len() as u64;

@@ -10,20 +10,21 @@ use crate::capture::rewindable::Rewindable;
 
 impl Captures {
     /// Reads the streams among unread captures to their end, and replaces them with temporary copies, which can be read ahead.
-    /// If the disk can't take them, they stay streams, and start over. Files that are followed stay as they are.
+    /// If one has more than `limit` bytes, or the disk can't take them, they stay streams, and start over.
+    /// Files that are followed stay as they are.
     ///
     /// Also returns the errors that the copies can't repeat, such as damaged compression. A copy ends at its error.
     ///
     /// # Errors
     /// If a capture can't be opened again.
-    pub fn into_copies(mut self, reread: Reread) -> Result<(Self, Vec<Damage>), OpenError> {
+    pub fn into_copies(mut self, reread: Reread, limit: u64) -> Result<(Self, Vec<Damage>), OpenError> {
         let is_followed = self.inputs.iter().any(|input| matches!(input.arrival, Arrival::FollowedFile));
         if is_followed || self.inputs.iter().all(|input| input.start.is_none()) {
             return Ok((self, Vec::new()));
         }
         let starts: Vec<Option<Rewindable>> = self.inputs.iter_mut().map(|input| input.start.take()).collect();
         let is_full = || starts.iter().flatten().any(Rewindable::is_full);
-        starts.iter().flatten().for_each(Rewindable::start_copy);
+        starts.iter().flatten().for_each(|start| start.start_copy(limit));
 
         // Reading packets instead of bytes lets no pipe wait for the end of another.
         let mut errors = Vec::new();

@@ -123,6 +123,19 @@ fn merges_pipes_that_stay_open() {
 }
 
 #[test]
+fn a_live_capture_beyond_the_limit_of_its_copy_stays_live_and_whole() {
+    let seconds: Vec<u32> = (0..300_000).collect();
+    for (limit, is_copied) in [(u64::MAX, true), (1 << 20, false)] {
+        let mut live = Captures::new();
+        live.add_live("a", Cursor::new(pcap(&seconds)), Reread::No).unwrap();
+        let (mut captures, damage) = live.into_copies(Reread::No, limit).unwrap();
+        assert_eq!((captures.description().can_look_ahead(), captures.is_live()), (is_copied, !is_copied));
+        assert!(damage.is_empty());
+        assert!(all(&mut captures).into_iter().eq((0..300_000_u64).map(|second| (second + 1, 0, second as u8))));
+    }
+}
+
+#[test]
 fn only_a_local_capture_program_is_trusted_to_finish_a_packet() {
     let is_under_way = |is_local: bool, missing: usize| {
         let mut bytes = pcap(&[1, 2]);
