@@ -16,7 +16,8 @@ use kafkascope_protocol::dissect::{DecodeOptions, Decoders, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::Filter;
 use kafkascope_traffic::capture::{
-    Captures, InputDescription, OpenError, OpenOptions, Opened, PipeFilter, Reread, open_input,
+    CaptureError, Captures, InputDescription, OpenError, OpenOptions, Opened, OtherContent, PipeFilter, Reread,
+    open_input,
 };
 use kafkascope_traffic::conversation;
 use kafkascope_traffic::stream::KeyLog;
@@ -135,7 +136,8 @@ impl Input {
             return anyhow!("{error:#}\ntip: {tip}");
         }
         let Some(OpenError::Capture { name, error: refusal }) = error.downcast_ref() else { return error };
-        if !pasted::may_be_input(refusal) || refusal.to_string().contains("kafkascope explain") {
+        if !pasted::may_be_input(refusal) || matches!(refusal, CaptureError::NotACapture(OtherContent::Explainable(_)))
+        {
             return error;
         }
         let path = Path::new(name);

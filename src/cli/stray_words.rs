@@ -7,6 +7,7 @@ use kafkascope_protocol::protocol::Catalog;
 use kafkascope_proxy::address::Address;
 use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
+use kafkascope_traffic::capture::OpenError;
 
 use super::foreign_options::quoted;
 use super::tour;
@@ -16,7 +17,7 @@ pub(super) fn tip(files: &[PathBuf], filter: Option<&str>, catalog: &Catalog, er
     let names = files.iter().filter(|path| !path.exists()).filter_map(|path| path.to_str());
     let missing: Vec<&str> = names.filter(|name| !["-", tour::PATH].contains(name)).collect();
     let first = *missing.first()?;
-    if !format!("{error:#}").contains(first) {
+    if !matches!(error.downcast_ref(), Some(OpenError::File { name, .. }) if name == first) {
         return None;
     }
     if first.split(',').all(|part| part.parse::<Numbers>().is_ok()) {

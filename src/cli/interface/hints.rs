@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use kafkascope_live::filter_syntax::filter_for;
-use kafkascope_live::{LiveError, LiveOptions};
+use kafkascope_live::{FailureCause, LiveError, LiveOptions};
 
 use crate::cli::foreign_options::quoted;
 use crate::cli::input::Input;
@@ -11,28 +11,28 @@ use crate::cli::stray_words;
 
 /// Adds advice to an error about the interface or the filter. Only libpcap knows whether these are valid.
 pub(super) fn explain(mut error: LiveError, options: &LiveOptions, input: &Input) -> LiveError {
-    if let LiveError::Failed { message, .. } = &mut error
-        && let Some(hint) = hint(message, options, input)
+    if let LiveError::Failed { message, cause, .. } = &mut error
+        && let Some(hint) = hint(*cause, options, input)
     {
         *message = format!("{}\ntip: {hint}", message.trim_end_matches('.'));
     }
     error
 }
 
-fn hint(message: &str, options: &LiveOptions, input: &Input) -> Option<String> {
+fn hint(cause: FailureCause, options: &LiveOptions, input: &Input) -> Option<String> {
     // Only `live` has no -i in its input. It takes both from its words.
     let is_from_words = input.interface.is_none();
-    if message.contains("no VLAN support") {
+    if cause == FailureCause::NoVlanSupport {
         return Some("name an interface, or write `ether proto 0x8100` to get all packets with a tag".to_owned());
     }
-    let (refused, advice) = if message.contains("no such interface") {
+    let (refused, advice) = if cause == FailureCause::NoInterface {
         if Path::new(&options.interface).is_file() {
             let usage = if is_from_words { "use: kafkascope open" } else { "leave out -i before" };
             return Some(format!("to read a capture, {usage} {}", quoted(&options.interface)));
         }
         let advice = if is_from_words { "write: any" } else { "use -i any, and as --capture-filter:" };
         (&options.interface, format!("for an interface and a capture filter, {advice}"))
-    } else if message.contains("filter") || message.contains("syntax error") {
+    } else if cause == FailureCause::Filter {
         (&options.filter, "as a capture filter, write:".to_owned())
     } else {
         return None;

@@ -40,7 +40,8 @@ pub(super) fn check_client_config(line: &CommandLine, input: &Input, output: &mu
         bail!("--client-config says how to connect to a broker, so it needs --topics kafka://HOST:PORT");
     }
     let client = topics.brokers().client().map_err(|error| {
-        let tip = if error.contains(" -X") { "\ntip: only `proxy` has -X; set that in a copy of the file" } else { "" };
+        let tip =
+            if error.advises_override { "\ntip: only `proxy` has -X; set that in a copy of the file" } else { "" };
         anyhow!("{error}{tip}")
     })?;
     for warning in &client.warnings {

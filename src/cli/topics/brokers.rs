@@ -9,7 +9,7 @@ use kafkascope_base::units::counted;
 use kafkascope_live::{OwnLogin, TopicSaver};
 use kafkascope_protocol::dissect::{LateNames, TopicNames};
 use kafkascope_proxy::address::Address;
-use kafkascope_proxy::client_config::{Application, ClientConfig, Setting, SettingsFile, Sources};
+use kafkascope_proxy::client_config::{Application, ClientConfig, Setting, SettingsError, SettingsFile, Sources};
 use kafkascope_proxy::topic_names;
 use kafkascope_traffic::topic_sources::{Pairs, WHY_UNNAMED};
 use kafkascope_tui::TopicBrokers;
@@ -26,7 +26,7 @@ pub(crate) struct Brokers {
     file: Option<SettingsFile>,
     /// The proxy's `-X`.
     options: Vec<Setting>,
-    client: OnceLock<Result<ClientConfig, String>>,
+    client: OnceLock<Result<ClientConfig, SettingsError>>,
     late_names: LateNames,
     /// The recording of `-w`, once it has started.
     saver: OnceLock<TopicSaver>,
@@ -58,7 +58,7 @@ impl Brokers {
 
     /// The TLS settings and the login. They are read on first use, because the proxy forwards logins that can't be used
     /// here.
-    pub(crate) fn client(&self) -> Result<&ClientConfig, String> {
+    pub(crate) fn client(&self) -> Result<&ClientConfig, SettingsError> {
         let read = || {
             let file = self.file.as_ref();
             let application = Some(&Application::beside(file));
@@ -69,7 +69,7 @@ impl Brokers {
                 ..Sources::default()
             })
         };
-        self.client.get_or_init(read).as_ref().map_err(String::clone)
+        self.client.get_or_init(read).as_ref().map_err(SettingsError::clone)
     }
 
     /// Reads the settings as the command of a proxy has them, because that may choose another profile than the file.
@@ -87,7 +87,7 @@ impl Brokers {
 
     /// Asks a broker, and remembers it if it answers. Errors start with its URL.
     pub(super) fn ask(&self, address: &Address) -> Result<Pairs, String> {
-        let answer = self.client().and_then(|client| topic_names::ask(address, client));
+        let answer = self.client().map_err(String::from).and_then(|client| topic_names::ask(address, client));
         let brokers = &mut self.state().brokers;
         let known = brokers.iter_mut().find(|broker| broker.address == *address);
         if let Some(broker) = known {

@@ -48,13 +48,45 @@ pub enum LiveError {
         what: String,
         /// Message of the program.
         message: String,
+        /// What it has refused.
+        cause: FailureCause,
     },
+}
+
+/// Why a capturing program has failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FailureCause {
+    /// The interface doesn't exist.
+    NoInterface,
+    /// The capture filter has `vlan`, which libpcap doesn't support on this interface.
+    NoVlanSupport,
+    /// The capture filter is invalid.
+    Filter,
+    /// Anything else.
+    Other,
+}
+
+impl FailureCause {
+    /// The programs have the same exit code for all of these, so only their message tells.
+    fn of(message: &str) -> Self {
+        let has_any = |parts: &[&str]| parts.iter().any(|part| message.contains(part));
+        if has_any(&["No such device", "no device named", "no such interface"]) {
+            Self::NoInterface
+        } else if has_any(&["no VLAN support"]) {
+            Self::NoVlanSupport
+        } else if has_any(&["filter", "syntax error"]) {
+            Self::Filter
+        } else {
+            Self::Other
+        }
+    }
 }
 
 impl LiveError {
     /// Interprets the exit code and last messages of a program.
     pub(super) fn of(tool: &Tool, interface: Option<&str>, code: Option<i32>, notes: &[String]) -> Self {
         let message = last_words(notes);
+        let cause = FailureCause::of(&message);
         let lower = notes.join(" ").to_lowercase();
         let is_code = |wanted: u8| tool.is_own() && code == Some(i32::from(wanted));
         if is_code(EXIT_UNAVAILABLE) {
@@ -64,7 +96,7 @@ impl LiveError {
             // `setcap` wouldn't help.
             let is_ours = tool.is_own() || code == Some(EXIT_NAMESPACE.into());
             let message = if is_ours { message } else { format!("{}: {message}", tool.name()) };
-            return Self::Failed { what: format!("capture in process {pid}"), message };
+            return Self::Failed { what: format!("capture in process {pid}"), message, cause };
         }
         let what = interface.map_or("list interfaces".to_owned(), |interface| format!("capture on {interface}"));
         let is_refused = is_code(EXIT_NOT_PERMITTED) || (!tool.is_own() && lower.contains("permi"));
@@ -79,8 +111,8 @@ impl LiveError {
                 };
                 Self::NotPermitted { interface: interface.to_owned(), remedy }
             }
-            _ if tool.is_own() => Self::Failed { what, message },
-            _ => Self::Failed { what, message: format!("{}: {message}", tool.name()) },
+            _ if tool.is_own() => Self::Failed { what, message, cause },
+            _ => Self::Failed { what, message: format!("{}: {message}", tool.name()), cause },
         }
     }
 
@@ -157,11 +189,6 @@ pub(super) fn quoted(word: &str) -> String {
     let is_plain = |character: char| character.is_ascii_alphanumeric() || "/._-+".contains(character);
     let is_plain = !word.is_empty() && word.chars().all(is_plain);
     if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
-}
-
-/// Whether a message of tcpdump or dumpcap says that the interface doesn't exist.
-pub(super) fn lacks_interface(message: &str) -> bool {
-    ["No such device", "no device named"].iter().any(|part| message.contains(part))
 }
 
 /// Whether libpcap's name of a source isn't that of a network interface: USB, Bluetooth, netfilter and others.

@@ -40,7 +40,7 @@ use std::time::{Duration, Instant};
 
 pub use clock::Clock;
 use drops::Copies;
-pub use error::{LiveError, RecordingError, is_other_source};
+pub use error::{FailureCause, LiveError, RecordingError, is_other_source};
 pub use filter::NO_LOOPBACK_COPIES;
 use kafkascope_base::threads;
 use kafkascope_base::units::plural;
@@ -216,7 +216,7 @@ impl Live {
         let tools = if process.shares_network() { Some(tool::installed()) } else { tool::installed_for(process.id()) };
         let Some(tools) = tools else {
             let message = "kafkascope-capture is missing; install it next to kafkascope".to_owned();
-            return Err(LiveError::Failed { what, message });
+            return Err(LiveError::Failed { what, message, cause: FailureCause::Other });
         };
         let live = Self::start_any(&what, tools, options, is_over)?;
         // The capture keeps the namespace alive, so it would stay silent after the end of a container.
@@ -243,9 +243,10 @@ impl Live {
             }
         };
         tool::try_tools(what, tools, |tool| match start(tool) {
-            Err(LiveError::Failed { what, message }) if error::lacks_interface(&message) => {
+            // Our own program lists the interfaces itself.
+            Err(LiveError::Failed { what, message, cause: cause @ FailureCause::NoInterface }) if !tool.is_own() => {
                 let message = list(tool).map_or(message, |list| error::no_such_interface(&list));
-                Err(LiveError::Failed { what, message })
+                Err(LiveError::Failed { what, message, cause })
             }
             outcome => outcome,
         })

@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::io::{Read, Seek};
 
-use super::LiveError;
+use super::{FailureCause, LiveError};
 
 /// A running process on Linux, for example that of a container.
 #[derive(Debug)]
@@ -22,6 +22,7 @@ impl Process {
         let failed = |message: &str| LiveError::Failed {
             what: format!("capture in process {pid}"),
             message: message.to_owned(),
+            cause: FailureCause::Other,
         };
         if cfg!(not(target_os = "linux")) {
             return Err(failed("only Linux has network namespaces; use --ssh with the host of the container"));

@@ -18,7 +18,7 @@ use std::io;
 
 use super::error::{self, quoted};
 use super::tool::{self, Tool, Via};
-use super::{Capturing, Clock, IsOver, Live, LiveError, LiveOptions, filter};
+use super::{Capturing, Clock, FailureCause, IsOver, Live, LiveError, LiveOptions, filter};
 use shell::{Answer, Shell};
 
 /// Warnings may precede the cause.
@@ -42,8 +42,9 @@ impl Remote {
     /// When the login fails or is interrupted, or no program can capture with these options.
     pub fn connect(host: &str, options: &LiveOptions, note: &dyn Fn(&str)) -> Result<Self, LiveError> {
         let what = format!("capture on {host}:{}", options.interface);
-        let failed = |message| LiveError::Failed { what: what.clone(), message };
-        check_host(host).and_then(|()| filter::check(&options.filter)).map_err(failed)?;
+        let failed = |message, cause| LiveError::Failed { what: what.clone(), message, cause };
+        check_host(host).map_err(|message| failed(message, FailureCause::Other))?;
+        filter::check(&options.filter).map_err(|message| failed(message, FailureCause::Filter))?;
         let mut shell = Shell::log_in(host, note)?;
         let mut prepare = || {
             // These folders aren't on the PATH of commands that ssh runs.
@@ -61,7 +62,10 @@ impl Remote {
             }
             Ok::<_, io::Error>((tool, exclusion, read_clock(&mut shell)?))
         };
-        let (tool, exclusion, clock) = prepare().map_err(|error| failed(error.to_string()))?;
+        let (tool, exclusion, clock) = prepare().map_err(|error| match error.downcast() {
+            Ok(TrialFailure { message, cause }) => failed(message, cause),
+            Err(error) => failed(error.to_string(), FailureCause::Other),
+        })?;
         log::debug!("using {} on {host}, because it is the first program there that may capture", line(&tool, &[]));
         let options = LiveOptions { filter: filter::both(&exclusion, &options.filter), ..options.clone() };
         Ok(Self { shell, tool, options, clock })
@@ -174,6 +178,14 @@ enum Trial {
     NoLibpcap,
 }
 
+/// What a program has said, if another one wouldn't do better.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+struct TrialFailure {
+    message: String,
+    cause: FailureCause,
+}
+
 /// Lets a program open the interface and compile the filter. Fails if another program wouldn't do better.
 fn try_out(shell: &mut Shell, tool: &Tool, options: &LiveOptions) -> io::Result<Trial> {
     let mut run = |arguments: &[String]| shell.ask(&format!("{} >/dev/null", line(tool, arguments)));
@@ -187,11 +199,11 @@ fn try_out(shell: &mut Shell, tool: &Tool, options: &LiveOptions) -> io::Result<
     }
     match LiveError::of(tool, Some(&options.interface), Some(code), &lines) {
         LiveError::NotPermitted { .. } => Ok(Trial::Refused),
-        LiveError::Failed { message, .. } if error::lacks_interface(&message) => {
+        LiveError::Failed { cause: cause @ FailureCause::NoInterface, .. } if !tool.is_own() => {
             let listed = shell.ask(&line(tool, &[tool::LIST.to_owned()]))?;
-            Err(io::Error::other(error::no_such_interface(&listed.lines)))
+            Err(io::Error::other(TrialFailure { message: error::no_such_interface(&listed.lines), cause }))
         }
-        LiveError::Failed { message, .. } => Err(io::Error::other(message)),
+        LiveError::Failed { message, cause, .. } => Err(io::Error::other(TrialFailure { message, cause })),
         _ => Ok(Trial::NoLibpcap),
     }
 }

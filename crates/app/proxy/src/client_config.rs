@@ -2,6 +2,7 @@
 
 mod contents;
 mod encryption;
+mod error;
 mod file;
 pub(super) mod fuzzing;
 mod jks;
@@ -25,6 +26,7 @@ use std::path::{Path, PathBuf};
 use kafkascope_base::text::sanitize;
 
 use self::encryption::Budget;
+pub use self::error::SettingsError;
 pub use self::file::{Redirect, SettingsFile};
 pub use self::key::Setting;
 pub use self::locations::Application;
@@ -66,19 +68,19 @@ enum Purpose {
 }
 
 impl ClientConfig {
-    /// Reads the settings and the files that they name. Errors are one line with the cause, and have no secrets.
-    pub fn read(sources: &Sources<'_>) -> Result<Self, String> {
+    /// Reads the settings and the files that they name.
+    pub fn read(sources: &Sources<'_>) -> Result<Self, SettingsError> {
         Self::read_for(Purpose::Forwarding, sources)
     }
 
     /// Like [`ClientConfig::read`], with the user and the password, and without the bootstrap servers.
-    pub fn read_with_login(sources: &Sources<'_>) -> Result<Self, String> {
+    pub fn read_with_login(sources: &Sources<'_>) -> Result<Self, SettingsError> {
         let mut config = Self::read_for(Purpose::Asking, sources)?;
         config.files.extend(sources.application.iter().flat_map(|found| found.files()).map(|file| file.path.clone()));
         Ok(config)
     }
 
-    fn read_for(purpose: Purpose, sources: &Sources<'_>) -> Result<Self, String> {
+    fn read_for(purpose: Purpose, sources: &Sources<'_>) -> Result<Self, SettingsError> {
         let Some(file @ SettingsFile { path, .. }) = sources.file else {
             return Self::from_properties(&sources.merge(&Properties::default()), purpose, Path::new(""), Budget::FULL);
         };
@@ -96,7 +98,7 @@ impl ClientConfig {
             }
             Ok(config)
         };
-        read().map_err(|cause: String| format!("{name}: {cause}"))
+        read().map_err(|error: SettingsError| error.within(&name))
     }
 
     /// The token with the password, if asking a broker sends that in clear text.
@@ -115,7 +117,7 @@ impl ClientConfig {
         purpose: Purpose,
         folder: &Path,
         budget: Budget,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, SettingsError> {
         let mut config = Self { warnings: properties.warnings.clone(), ..Self::default() };
         if purpose == Purpose::Forwarding
             && let Some((key, list)) = properties.first_of(&["bootstrap.servers", "metadata.broker.list"])?
@@ -130,7 +132,9 @@ impl ClientConfig {
             Some("SASL_SSL") => (true, true),
             Some(_) => {
                 let hint = properties.hint("security.protocol");
-                return Err(format!("security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL{hint}"));
+                return Err(
+                    format!("security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL{hint}").into()
+                );
             }
         };
         config.has_sasl = has_sasl;
@@ -155,17 +159,17 @@ fn suggests_security(key: &str) -> bool {
 }
 
 /// The key that names a SASL mechanism, and that name, which is safe to print.
-fn mechanism(properties: &Properties) -> Result<Option<(&'static str, &str)>, String> {
+fn mechanism(properties: &Properties) -> Result<Option<(&'static str, &str)>, SettingsError> {
     match properties.first_of(&["sasl.mechanism", "sasl.mechanisms"])? {
         Some((key, name)) if !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)) => {
-            Err(format!("{key} must be a name like PLAIN or SCRAM-SHA-512{}", properties.hint(key)))
+            Err(format!("{key} must be a name like PLAIN or SCRAM-SHA-512{}", properties.hint(key)).into())
         }
         named => Ok(named),
     }
 }
 
 /// Rejects mechanisms that fail when the client connects to another host name than the broker's.
-fn check_mechanism(properties: &Properties) -> Result<(), String> {
+fn check_mechanism(properties: &Properties) -> Result<(), SettingsError> {
     let subject = match mechanism(properties)? {
         None => "sasl.mechanism isn't set, and its default GSSAPI".to_owned(),
         Some((key, name)) if ["GSSAPI", "AWS_MSK_IAM"].iter().any(|bound| name.eq_ignore_ascii_case(bound)) => {
@@ -176,5 +180,6 @@ fn check_mechanism(properties: &Properties) -> Result<(), String> {
     Err(format!(
         "{subject} binds the login to the broker's host name, so it fails through a proxy; \
          capture the traffic and use a key log instead (docs/capture.md)"
-    ))
+    )
+    .into())
 }

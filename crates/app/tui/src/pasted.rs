@@ -15,7 +15,7 @@ use kafkascope_protocol::dissect::{DecodeOptions, FaultKind, Tree, Verdict};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::row::{Cell, Row, RowBuilder};
 use kafkascope_report::pasted::violations;
-use kafkascope_traffic::capture::{Names, OpenError};
+use kafkascope_traffic::capture::{CaptureError, Names, OpenError, OtherContent};
 use kafkascope_traffic::conversation::{Envelope, Message, MessageKind};
 use kafkascope_traffic::stream::ConnectionId;
 
@@ -116,7 +116,7 @@ impl<'p> Pasted<'p> {
         let OpenError::Capture { error, .. } = refusal else { anyhow::bail!("{refusal}") };
         if !pasted::is_recognized(&input, error, hints, decoding) {
             // This refusal has recognized something, such as messages in a compressed file, and says how to go on.
-            if refusal.to_string().contains("kafkascope explain") {
+            if matches!(error, CaptureError::NotACapture(OtherContent::Explainable(_))) {
                 anyhow::bail!("{refusal}");
             }
             anyhow::bail!("{refusal} (nor was a Kafka message recognized in it)");

@@ -72,7 +72,7 @@ pub use clocks::Overlap;
 pub use container::unpacked;
 pub use counters::{PacketCounters, PayloadCounters};
 pub use description::{Flow, InputDescription};
-pub use error::{Alteration, CaptureError};
+pub use error::{Alteration, CaptureError, OtherContent};
 pub use extras::Extras;
 pub(crate) use fingerprint::{Fingerprint, Viewpoint};
 pub use folders::{expand_folders, is_capture};

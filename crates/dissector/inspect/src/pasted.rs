@@ -33,7 +33,7 @@ use kafkascope_protocol::dissect::{
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_query::log_messages;
 use kafkascope_render::tree_formatter::ECHO_NOTE;
-use kafkascope_traffic::capture::{CaptureError, Captures, Reread};
+use kafkascope_traffic::capture::{CaptureError, Captures, OtherContent, Reread};
 use kafkascope_traffic::decisions::DecisionLog;
 
 use self::conversation::Conversation;
@@ -142,11 +142,10 @@ pub fn is_recognized<'p>(input: &[u8], refusal: &CaptureError, hints: &Hints, de
 /// Whether a file that was refused as a capture may be input for [`find`]. Damaged captures, archives and key logs are
 /// known to be something else.
 pub fn may_be_input(refusal: &CaptureError) -> bool {
-    match refusal {
-        CaptureError::UnknownFormat => true,
-        CaptureError::NotACapture(kind) => kind.starts_with("text") || kind.contains("kafkascope explain"),
-        _ => false,
-    }
+    matches!(
+        refusal,
+        CaptureError::UnknownFormat | CaptureError::NotACapture(OtherContent::Text(_) | OtherContent::Explainable(_))
+    )
 }
 
 struct Finder<'a, 'p> {

@@ -12,8 +12,8 @@ use std::time::Duration;
 use signal_hook::SigId;
 use signal_hook::consts::{SIGINT, SIGTERM};
 
-use crate::LiveError;
 use crate::program::{Program, wait_for};
+use crate::{FailureCause, LiveError};
 
 /// Overrides what a user's settings may have for interactive logins. A terminal would damage the capture.
 const OPTIONS: [&str; 9] = [
@@ -101,7 +101,11 @@ impl Shell {
         match shell.exchange(":", &relay) {
             Ok(_) => relay(&shell.ssh),
             Err(error) => {
-                return Err(LiveError::Failed { what: format!("connect to {host}"), message: error.to_string() });
+                return Err(LiveError::Failed {
+                    what: format!("connect to {host}"),
+                    message: error.to_string(),
+                    cause: FailureCause::Other,
+                });
             }
         }
         Ok(shell)

@@ -41,6 +41,6 @@ pub fn read_properties(bytes: &[u8]) -> Result<Vec<String>, String> {
         return Ok(Vec::new());
     }
     let mut texts = ClientConfig::from_properties(&properties, Purpose::Forwarding, Path::new(""), BUDGET)?.warnings;
-    texts.extend(Login::read(&properties).err());
+    texts.extend(Login::read(&properties).err().map(String::from));
     Ok(texts)
 }

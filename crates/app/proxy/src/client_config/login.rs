@@ -5,6 +5,7 @@ use std::fmt;
 use std::iter::Peekable;
 use std::str::Chars;
 
+use super::error::SettingsError;
 use super::key::{JAAS, PASSWORD, USERNAME};
 use super::properties::Properties;
 
@@ -35,20 +36,20 @@ impl Mechanism {
         }
     }
 
-    fn read(properties: &Properties) -> Result<Self, String> {
+    fn read(properties: &Properties) -> Result<Self, SettingsError> {
         let Some((key, name)) = super::mechanism(properties)? else {
-            return Err(format!("sasl.mechanism isn't set, and its default GSSAPI isn't supported; {SUPPORTED}"));
+            return Err(format!("sasl.mechanism isn't set, and its default GSSAPI isn't supported; {SUPPORTED}").into());
         };
         let mut known = [Self::Plain, Self::ScramSha256, Self::ScramSha512].into_iter();
         known
             .find(|mechanism| name.eq_ignore_ascii_case(mechanism.name()))
-            .ok_or_else(|| format!("{key}: {name} isn't supported; {SUPPORTED}"))
+            .ok_or_else(|| format!("{key}: {name} isn't supported; {SUPPORTED}").into())
     }
 }
 
 impl Login {
     /// Errors repeat nothing of the user or the password.
-    pub(super) fn read(properties: &Properties) -> Result<Self, String> {
+    pub(super) fn read(properties: &Properties) -> Result<Self, SettingsError> {
         let mechanism = Mechanism::read(properties)?;
         if let Some(entry) = value(properties, JAAS)? {
             let mut options = jaas_options(entry)
@@ -61,7 +62,8 @@ impl Login {
             return Err(format!(
                 "{} needs {JAAS}, or {USERNAME} and {PASSWORD} in the file of --client-config",
                 mechanism.name()
-            ));
+            )
+            .into());
         };
         Ok(Self { mechanism, user: user.to_owned(), password: password.to_owned(), is_token: false })
     }
@@ -78,11 +80,12 @@ impl fmt::Debug for Login {
     }
 }
 
-fn value<'p>(properties: &'p Properties, key: &str) -> Result<Option<&'p str>, String> {
+fn value<'p>(properties: &'p Properties, key: &str) -> Result<Option<&'p str>, SettingsError> {
     properties.get(key).map_err(|cause| {
         // The usual remedy, -X, would put the password into the process list.
         if properties.raw(key).is_some_and(|value| value.contains("${")) {
-            return format!("{key}: cannot resolve config providers or variables (${{...}}); give the value itself");
+            return format!("{key}: cannot resolve config providers or variables (${{...}}); give the value itself")
+                .into();
         }
         cause
     })

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use kafkascope_base::saved_text::{self, Encoding};
 
+use super::error::SettingsError;
 use super::{Setting, key};
 
 /// Starts of keys that only Java clients have.
@@ -38,7 +39,7 @@ pub(super) struct Properties {
     /// Keys whose values lost a backslash that wasn't doubled.
     unescaped: Vec<String>,
     /// Keys that weren't read as their author meant them, and why. That only matters for those that are used.
-    doubts: BTreeMap<String, String>,
+    doubts: BTreeMap<String, SettingsError>,
     /// What the user should know about how they were merged.
     pub(super) warnings: Vec<String>,
 }
@@ -87,7 +88,7 @@ impl Properties {
     }
 
     /// Makes it an error to use a key.
-    pub(super) fn doubt(&mut self, key: &str, why: String) {
+    pub(super) fn doubt(&mut self, key: &str, why: SettingsError) {
         self.doubts.insert(key.to_owned(), why);
     }
 
@@ -97,7 +98,7 @@ impl Properties {
     }
 
     /// The value, unless it is empty.
-    pub(super) fn get(&self, key: &str) -> Result<Option<&str>, String> {
+    pub(super) fn get(&self, key: &str) -> Result<Option<&str>, SettingsError> {
         if let Some(doubt) = self.doubts.get(key) {
             return Err(doubt.clone());
         }
@@ -108,15 +109,15 @@ impl Properties {
             value.split_once("${").is_some_and(|(_, rest)| rest.contains('}'))
         };
         if is_placeholder {
-            return Err(format!(
+            return Err(SettingsError::overridable(format!(
                 "{key}: cannot resolve its config providers or variables (${{...}}); give the value with -X"
-            ));
+            )));
         }
         Ok(Some(value))
     }
 
     /// The first of several keys that is set, and its value.
-    pub(super) fn first_of(&self, keys: &[&'static str]) -> Result<Option<(&'static str, &str)>, String> {
+    pub(super) fn first_of(&self, keys: &[&'static str]) -> Result<Option<(&'static str, &str)>, SettingsError> {
         keys.iter().find_map(|key| self.get(key).map(|value| Some((*key, value?))).transpose()).transpose()
     }
 
@@ -156,7 +157,7 @@ impl Properties {
             self.doubts.remove(key);
         } else if !self.values.contains_key(&meant) {
             let doubt = format!("line {line}: write {meant} in lower case, without quotes or invisible characters");
-            self.doubts.insert(meant, doubt);
+            self.doubts.insert(meant, doubt.into());
         }
         self.values.insert(key.to_owned(), value);
     }
@@ -181,7 +182,7 @@ impl Properties {
             properties.insert(&key, unescape(value).ok_or_else(invalid)?, number);
             if is_continued(part.trim_end_matches(BLANKS)) {
                 let doubt = format!("line {number}: in {key}, a space follows the \\ that should continue a line");
-                properties.doubts.insert(key, doubt);
+                properties.doubts.insert(key, doubt.into());
             }
         }
         Ok(properties)
@@ -314,7 +315,9 @@ mod tests {
 
     #[test]
     fn keys_that_an_editor_changed_are_not_overlooked() {
-        let get = |text: &[u8]| Properties::parse(text)?.0.get("ssl.ca.pem").map(|value| value.map(str::to_owned));
+        let get = |text: &[u8]| {
+            Properties::parse(text)?.0.get("ssl.ca.pem").map(|value| value.map(str::to_owned)).map_err(String::from)
+        };
         let lines = ["ssl.ca.pem\u{a0}=a", "ssl.\u{200b}ca.pem=a", "Ssl.ca.pem=a", "“ssl.ca.pem”=a", "ssl.ca.pem＝a"];
         for line in lines.into_iter().chain(["{\"ssl.ca.pem\": \"a\"}", "ï»¿ssl.ca.pem=a"]) {
             for file in variants(&format!("# comment\n{line}")) {
@@ -327,7 +330,7 @@ mod tests {
         assert!(get(b"\xff\xfea\0=\0b\0\n\0ssl.ca.pem=ab\n").unwrap_err().contains("isn't UTF-16"));
         assert!(get(b"{\\rtf1\\ansi ssl.ca.pem=a}").unwrap_err().contains("not a properties file"));
         let broken = Properties::parse(b"bootstrap.servers=a,\\ \n b").unwrap().0;
-        assert!(broken.get("bootstrap.servers").unwrap_err().contains("a space follows the \\"));
+        assert!(broken.get("bootstrap.servers").unwrap_err().to_string().contains("a space follows the \\"));
     }
 
     #[test]

@@ -7,6 +7,7 @@ use std::path::Path;
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_base::text::sanitize;
 
+use super::error::SettingsError;
 use super::key::{self, ACTIVE, BOOTSTRAP, IMPORT, Key, NAMES, PARENT, PROFILE, PROTOCOL, Setting};
 use super::locations::Role;
 use super::placeholders::Placeholders;
@@ -80,7 +81,7 @@ struct Claim {
     /// None if it isn't known.
     value: Option<String>,
     /// The error if it disagrees. Without one, the client probably doesn't use it.
-    doubt: Option<String>,
+    doubt: Option<SettingsError>,
 }
 
 impl<'s> Sources<'s> {
@@ -151,7 +152,7 @@ impl Merger<'_> {
             let written = entry.origin();
             let doubt =
                 format!("{written} depends on the profile; add -X {PROFILE}=NAME, or PARENT,NAME if it has one");
-            claims.push(self.claim(&entry, Some(doubt)));
+            claims.push(self.claim(&entry, Some(SettingsError::overridable(doubt))));
         }
         for entry in &options {
             merged.set(entry.key.name, self.value(entry));
@@ -168,7 +169,10 @@ impl Merger<'_> {
                 self.settings.iter().find(|it| it.file.is_none() && may_ask_for_tls(it.key, it.value))
         {
             let key = sanitize(key);
-            merged.doubt(PROTOCOL, format!("cannot tell whether {key} applies; add -X {PROTOCOL}=VALUE"));
+            merged.doubt(
+                PROTOCOL,
+                SettingsError::overridable(format!("cannot tell whether {key} applies; add -X {PROTOCOL}=VALUE")),
+            );
         }
         merged
     }
@@ -198,7 +202,10 @@ impl Merger<'_> {
             if is_chosen || *role == Role::Possible {
                 merged.warnings.push(format!("{cause}; the proxy doesn't know which brokers are named there"));
             } else {
-                merged.doubt(BOOTSTRAP, format!("{cause}; choose the brokers with -X {BOOTSTRAP}=VALUE"));
+                merged.doubt(
+                    BOOTSTRAP,
+                    SettingsError::overridable(format!("{cause}; choose the brokers with -X {BOOTSTRAP}=VALUE")),
+                );
             }
         }
         let keys: Vec<_> = entries.iter().filter(|it| it.key.name == BOOTSTRAP).map(|it| it.key.identity()).collect();
@@ -252,7 +259,7 @@ impl Merger<'_> {
                 written.clone()
             });
             if entry.key.prefixed.is_some() || self.sources.environment.is_some() {
-                let doubt = format!("{first} and {written} differ; {}", how_to_choose(entry.key));
+                let doubt = with_choice(&format!("{first} and {written} differ"), entry.key);
                 claims.push(self.claim(entry, Some(doubt)));
             }
         }
@@ -266,12 +273,12 @@ impl Merger<'_> {
         others.extend(named.filter(|it| it.key.name == BOOTSTRAP).map(|it| (Entry { file, ..it }, Standing::Likely)));
         let mut claims = Vec::new();
         for (entry, standing) in others.iter().filter(|(entry, _)| may_apply(entry)) {
-            let differs = format!("{} differs; {}", entry.origin(), how_to_choose(entry.key));
+            let differs = with_choice(&format!("{} differs", entry.origin()), entry.key);
             let doubt = match standing {
                 Standing::Applies => continue,
-                Standing::DependsOnProfile => {
-                    Some(format!("{differs}, or name Spring's profiles with -X {ACTIVE}=NAME"))
-                }
+                Standing::DependsOnProfile => Some(SettingsError::overridable(format!(
+                    "{differs}, or name Spring's profiles with -X {ACTIVE}=NAME"
+                ))),
                 Standing::Likely => Some(differs),
                 Standing::Possible => None,
             };
@@ -280,12 +287,16 @@ impl Merger<'_> {
         claims
     }
 
-    fn claim(&self, entry: &Entry<'_>, doubt: Option<String>) -> Claim {
+    fn claim(&self, entry: &Entry<'_>, doubt: Option<SettingsError>) -> Claim {
         let (name, origin, value) = (entry.key.name, entry.origin(), self.value(entry));
         if name == IMPORT
             && !self.sources.file.is_some_and(|file| file.is_at(Path::new(value.trim_start_matches("file:"))))
         {
-            let doubt = doubt.map(|_| format!("{origin} may lead to other brokers; choose with -X {BOOTSTRAP}=VALUE"));
+            let doubt = doubt.map(|_| {
+                SettingsError::overridable(format!(
+                    "{origin} may lead to other brokers; choose with -X {BOOTSTRAP}=VALUE"
+                ))
+            });
             return Claim { name: BOOTSTRAP, origin, value: None, doubt };
         }
         Claim { name, origin, value: Some(value), doubt }
@@ -335,11 +346,12 @@ impl Merger<'_> {
     }
 }
 
-fn how_to_choose(key: Key<'_>) -> String {
+/// The error for a conflict, which says how to choose a value.
+fn with_choice(conflict: &str, key: Key<'_>) -> SettingsError {
     if key.is_login() {
-        "give a file with only one login".to_owned()
+        format!("{conflict}; give a file with only one login").into()
     } else {
-        format!("choose with -X {}=VALUE", key.name)
+        SettingsError::overridable(format!("{conflict}; choose with -X {}=VALUE", key.name))
     }
 }
 
@@ -387,7 +399,7 @@ mod tests {
         let environment = environment.map(settings);
         let sources = Sources { environment: environment.as_deref(), options: settings(options), ..Sources::default() };
         let merged = sources.merge(&Properties::parse(file.replace('|', "\n").as_bytes()).unwrap().0);
-        merged.get(name).map_or_else(|error| error, |value| value.unwrap_or("unset").to_owned())
+        merged.get(name).map_or_else(|error| error.to_string(), |value| value.unwrap_or("unset").to_owned())
     }
 
     #[test]

@@ -28,7 +28,7 @@ fn read(lines: &str) -> Result<ClientConfig, String> {
     );
     let shown = format!("{result:?}");
     assert!(!shown.contains("-secret") && !shown.contains("MII"), "{shown}");
-    result
+    Ok(result?)
 }
 
 fn stored(name: &str) -> Vec<u8> {
@@ -223,6 +223,7 @@ fn reads_files() {
     let read = |text: &[u8]| {
         fs::write(&path, text).unwrap();
         ClientConfig::read(&Sources { file: Some(&SettingsFile::read(&path)?), ..Sources::default() })
+            .map_err(String::from)
     };
     fs::write(&store, stored("trust.jks")).unwrap();
     let text =

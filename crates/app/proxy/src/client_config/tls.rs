@@ -15,6 +15,7 @@ use rustls::version::{TLS12, TLS13};
 
 use super::contents::{Key, Store, StoreError};
 use super::encryption::Budget;
+use super::error::SettingsError;
 use super::properties::Properties;
 use super::{ClientConfig, MAX_FILE, pem};
 use crate::upstream::identity::Identity;
@@ -47,14 +48,16 @@ pub(super) fn configure(
     properties: &Properties,
     folder: &Path,
     budget: Budget,
-) -> Result<(), String> {
+) -> Result<(), SettingsError> {
     const REMEDY: &str = "to verify brokers with CA certificates alone, unset it with -X";
     if let Some((key, _)) = properties.first_of(&UNSUPPORTED)? {
-        return Err(format!("{key} isn't supported; {REMEDY} {key}="));
+        return Err(SettingsError::overridable(format!("{key} isn't supported; {REMEDY} {key}=")));
     }
     let manager = properties.get(TRUST_MANAGER)?;
     if manager.is_some_and(|name| !TRUST_MANAGERS.iter().any(|known| name.eq_ignore_ascii_case(known))) {
-        return Err(format!("{TRUST_MANAGER} isn't supported unless it is PKIX or SunX509; {REMEDY} {TRUST_MANAGER}="));
+        return Err(SettingsError::overridable(format!(
+            "{TRUST_MANAGER} isn't supported unless it is PKIX or SunX509; {REMEDY} {TRUST_MANAGER}="
+        )));
     }
     for key in PROVIDERS.into_iter().filter(|key| properties.raw(key).is_some_and(|value| !value.is_empty())) {
         let source = properties.first_of(&TRUST)?.map_or("the system", |(key, _)| key);
@@ -68,7 +71,7 @@ pub(super) fn configure(
     Ok(())
 }
 
-fn versions(properties: &Properties) -> Result<Vec<&'static SupportedProtocolVersion>, String> {
+fn versions(properties: &Properties) -> Result<Vec<&'static SupportedProtocolVersion>, SettingsError> {
     let enabled = properties.get("ssl.enabled.protocols")?;
     let is_name = |entry: &str| entry.trim().chars().all(|c| c.is_ascii_alphanumeric() || c == '.');
     if enabled.is_some_and(|list| !list.split(',').all(is_name)) {
@@ -92,7 +95,7 @@ struct Loader<'a> {
 }
 
 impl<'a> Loader<'a> {
-    fn trust(&mut self) -> Result<Trust, String> {
+    fn trust(&mut self) -> Result<Trust, SettingsError> {
         const VERIFICATION: &str = "enable.ssl.certificate.verification";
         const ALGORITHM: &str = "ssl.endpoint.identification.algorithm";
         match self.properties.get(VERIFICATION)?.map(str::to_ascii_lowercase).as_deref() {
@@ -103,7 +106,7 @@ impl<'a> Loader<'a> {
                     .push(format!("the brokers' certificates aren't verified, because {VERIFICATION} is false"));
                 return Ok(Trust::Anything);
             }
-            Some(_) => return Err(format!("{VERIFICATION} must be true or false")),
+            Some(_) => return Err(format!("{VERIFICATION} must be true or false").into()),
         }
         let roots = self.roots()?;
         self.properties.get(ALGORITHM)?;
@@ -111,18 +114,18 @@ impl<'a> Loader<'a> {
             None | Some("https") => return Ok(Trust::ChainAndName(roots)),
             Some("") => "empty",
             Some("none") => "none",
-            Some(_) => return Err(format!("{ALGORITHM} must be https, none or empty (without quotes)")),
+            Some(_) => return Err(format!("{ALGORITHM} must be https, none or empty (without quotes)").into()),
         };
         self.config.warnings.push(format!("the brokers' host names aren't verified, because {ALGORITHM} is {value}"));
         Ok(Trust::Chain(roots))
     }
 
-    fn roots(&mut self) -> Result<Roots, String> {
+    fn roots(&mut self) -> Result<Roots, SettingsError> {
         const REMEDY: &str = "set ssl.truststore.location or ssl.ca.location";
         let is_given = |given: &(&str, &str)| *given != (CA_LOCATION, "probe");
         let Some((key, value)) = self.properties.first_of(&TRUST)?.filter(is_given) else {
             let roots = Some(Roots::of_system(REMEDY)).filter(|roots| !roots.is_empty());
-            return roots.ok_or_else(|| format!("the system has no CA certificates; {REMEDY}"));
+            return roots.ok_or_else(|| format!("the system has no CA certificates; {REMEDY}").into());
         };
         let mut certificates = self.authorities(key, value)?;
         // librdkafka uses both.
@@ -135,7 +138,7 @@ impl<'a> Loader<'a> {
         Ok(Roots::new(&certificates, &if is_folder { format!("{key} ({REHASH})") } else { key.to_owned() }))
     }
 
-    fn authorities(&mut self, key: &str, value: &str) -> Result<Vec<CertificateDer<'static>>, String> {
+    fn authorities(&mut self, key: &str, value: &str) -> Result<Vec<CertificateDer<'static>>, SettingsError> {
         let (name, certificates, hint) = if key == CA_LOCATION && self.locate(value).is_dir() {
             let path = self.locate(value);
             let name = describe(key, &path);
@@ -148,7 +151,7 @@ impl<'a> Loader<'a> {
             (name, trusted(store), hint)
         };
         if certificates.iter().all(|der| split_settings(der).is_none()) {
-            return Err(format!("{name}: no certificate found{hint}"));
+            return Err(format!("{name}: no certificate found{hint}").into());
         }
         Ok(certificates)
     }
@@ -180,20 +183,20 @@ impl<'a> Loader<'a> {
     }
 
     /// A store can have several keys. Those that can't be used only matter if none can.
-    fn identities(&mut self) -> Result<Vec<Identity>, String> {
+    fn identities(&mut self) -> Result<Vec<Identity>, SettingsError> {
         let chain = self.properties.first_of(&CHAINS)?;
         let Some((key, value)) = self.properties.first_of(&KEYS)? else {
             let Some((key, _)) = chain else { return Ok(Vec::new()) };
             let missing = if key.starts_with("ssl.keystore.") { "ssl.keystore.key" } else { "ssl.key.location" };
-            return Err(format!("{key} is set, but {missing} isn't"));
+            return Err(format!("{key} is set, but {missing} isn't").into());
         };
         let (mut name, mut store) = self.open(key, value, KEYSTORE_PASSWORD)?;
         if store.keys.is_empty() {
             let hint = if store.certificates.is_empty() { "" } else { ", only certificates" };
-            return Err(format!("{name}: no private key found{hint}"));
+            return Err(format!("{name}: no private key found{hint}").into());
         }
         if store.keys.len() > MAX_KEYS {
-            return Err(format!("{name}: more than {MAX_KEYS} private keys"));
+            return Err(format!("{name}: more than {MAX_KEYS} private keys").into());
         }
         let key_name = name.clone();
         if let Some((key, value)) = chain {
@@ -208,8 +211,8 @@ impl<'a> Loader<'a> {
             let certificates: Vec<_> = entries.iter().map(|entry| &entry.der).collect();
             let identity = self
                 .decrypt(key)
-                .map_err(|cause| format!("{key_name}: {cause}"))
-                .and_then(|key| Identity::new(&key, &certificates).map_err(|cause| format!("{name}: {cause}")));
+                .map_err(|error| error.within(&key_name))
+                .and_then(|key| Identity::new(&key, &certificates).map_err(|cause| format!("{name}: {cause}").into()));
             match identity {
                 Ok(identity) => identities.push(identity),
                 Err(cause) => failure = failure.or(Some(cause)),
@@ -224,22 +227,22 @@ impl<'a> Loader<'a> {
     }
 
     /// Java uses the store's password if there is none for the key, and librdkafka always does.
-    fn decrypt(&mut self, key: &Key) -> Result<Vec<u8>, String> {
+    fn decrypt(&mut self, key: &Key) -> Result<Vec<u8>, SettingsError> {
         let (own, of_store) = (self.password(KEY_PASSWORD)?, self.password(KEYSTORE_PASSWORD)?);
         let mut result = key.decrypt(own.or(of_store).unwrap_or_default(), &mut self.budget);
         if let (Err(StoreError::Password), Some(_), Some(password)) = (&result, own, of_store) {
             result = key.decrypt(password, &mut self.budget);
         }
-        result.map_err(|error| self.explain(error, KEY_PASSWORD, "private key"))
+        result.map_err(|error| self.explain(error, KEY_PASSWORD, "private key").into())
     }
 
     /// Reads the store that a property names or contains. Also returns its name for messages.
-    fn open(&mut self, key: &str, value: &str, password_key: &str) -> Result<(String, Store), String> {
+    fn open(&mut self, key: &str, value: &str, password_key: &str) -> Result<(String, Store), SettingsError> {
         let password = self.password(password_key)?;
         let (name, store) = if key.ends_with(".location") {
             // The path is part of messages.
             if has_section(value) || value.contains("password=") || value.len() > 1024 {
-                return Err(format!("{key} must be the path of a file"));
+                return Err(format!("{key} must be the path of a file").into());
             }
             let path = self.locate(value);
             let name = describe(key, &path);
@@ -251,16 +254,16 @@ impl<'a> Loader<'a> {
         } else if has_section(value) {
             (key.to_owned(), pem::parse(value, Layout::Free))
         } else {
-            return Err(format!("{key} must be in PEM format"));
+            return Err(format!("{key} must be in PEM format").into());
         };
         let store = store.map_err(|error| format!("{name}: {}", self.explain(error, password_key, "store")))?;
         Ok((name, store))
     }
 
-    fn password(&self, key: &str) -> Result<Option<&'a str>, String> {
+    fn password(&self, key: &str) -> Result<Option<&'a str>, SettingsError> {
         match self.properties.get(key)? {
             Some(password) if password.len() > MAX_PASSWORD => {
-                Err(format!("{key} is longer than {MAX_PASSWORD} bytes"))
+                Err(format!("{key} is longer than {MAX_PASSWORD} bytes").into())
             }
             password => Ok(password),
         }

@@ -1,5 +1,6 @@
 //! JSON in record keys and values: checked, and then kept as text so that numbers stay exact.
 
+use std::cell::Cell;
 use std::collections::HashSet;
 use std::fmt::Write;
 
@@ -41,24 +42,23 @@ pub(super) fn check(bytes: &[u8]) -> Result<&str, JsonError> {
         JsonError { text: format!("not UTF-8 at byte {offset}"), kind: ValueFault::Utf8, offset }
     })?;
     let mut reader = serde_json::Deserializer::from_str(text);
-    let read = Check { depth: 0 }.deserialize(&mut reader).and_then(|()| reader.end());
+    let has_duplicate_key = Cell::new(false);
+    let read =
+        Check { depth: 0, has_duplicate_key: &has_duplicate_key }.deserialize(&mut reader).and_then(|()| reader.end());
     read.map(|()| text).map_err(|error| {
         let lines = text.split_inclusive('\n').take(error.line().saturating_sub(1));
         let offset = (lines.map(str::len).sum::<usize>() + error.column()).saturating_sub(1);
-        let message = error.to_string();
         let (kind, offset) = match error.classify() {
             Category::Eof => (ValueFault::JsonEnd, bytes.len()),
-            Category::Data if message.starts_with(DUPLICATE) => (ValueFault::DuplicateKey, offset),
+            Category::Data if has_duplicate_key.get() => (ValueFault::DuplicateKey, offset),
             Category::Data => (ValueFault::Limit(MAX_JSON_DEPTH, "levels of nesting"), offset),
             // The grammar allows what parsers can't represent: 1e999, or half of a surrogate pair.
             Category::Syntax if serde_json::from_str::<de::IgnoredAny>(text).is_ok() => (ValueFault::JsonRange, offset),
             Category::Syntax | Category::Io => (ValueFault::JsonSyntax, offset),
         };
-        JsonError { text: message, kind, offset }
+        JsonError { text: error.to_string(), kind, offset }
     })
 }
-
-const DUPLICATE: &str = "duplicate key";
 
 /// Removes insignificant whitespace from valid JSON, and escapes characters that are unsafe on a terminal. Numbers and
 /// strings are otherwise unchanged.
@@ -83,21 +83,23 @@ pub(crate) fn minify(text: &str) -> String {
 
 /// Checks the nesting depth of JSON and the uniqueness of its keys without building a value.
 #[derive(Clone, Copy)]
-struct Check {
+struct Check<'c> {
     /// Number of enclosing arrays and objects.
     depth: u32,
+    /// Tells the two failures apart, because serde's errors only carry a text.
+    has_duplicate_key: &'c Cell<bool>,
 }
 
-impl Check {
+impl Check<'_> {
     fn inner<E: de::Error>(self) -> Result<Self, E> {
         if self.depth == MAX_JSON_DEPTH {
             return Err(E::custom(format!("nested more than {MAX_JSON_DEPTH} levels deep")));
         }
-        Ok(Self { depth: self.depth + 1 })
+        Ok(Self { depth: self.depth + 1, ..self })
     }
 }
 
-impl<'de> DeserializeSeed<'de> for Check {
+impl<'de> DeserializeSeed<'de> for Check<'_> {
     type Value = ();
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
@@ -105,7 +107,7 @@ impl<'de> DeserializeSeed<'de> for Check {
     }
 }
 
-impl<'de> de::Visitor<'de> for Check {
+impl<'de> de::Visitor<'de> for Check<'_> {
     type Value = ();
 
     fn expecting(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -147,8 +149,9 @@ impl<'de> de::Visitor<'de> for Check {
         let mut keys: HashSet<String> = HashSet::new();
         while let Some(key) = members.next_key::<String>()? {
             if let Some(duplicate) = keys.replace(key) {
+                self.has_duplicate_key.set(true);
                 let shown: String = duplicate.chars().take(40).collect();
-                return Err(de::Error::custom(format!("{DUPLICATE} {}", display_text(shown.as_bytes()))));
+                return Err(de::Error::custom(format!("duplicate key {}", display_text(shown.as_bytes()))));
             }
             members.next_value_seed(inner)?;
         }

@@ -10,6 +10,6 @@ mod reader;
 mod schema;
 
 pub(crate) use self::files::read_file;
-pub(crate) use self::names::{in_field, in_reference};
+pub(crate) use self::names::{FailedField, in_reference};
 pub(crate) use self::reader::read;
 pub(crate) use self::schema::{Primitive, Record, Schema, Type};

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use crate::record_schemas::avro::{self, Primitive, in_field, in_reference};
+use crate::record_schemas::avro::{self, FailedField, Primitive, in_reference};
 
 use crate::protocol::{
     Element, Encoding, Field, Form, Logical, Plan, Semantic, StructId, Type, Union, ValuePlanBuilder,
@@ -17,7 +17,11 @@ pub(super) struct AvroPlan {
 }
 
 pub(super) fn compile(schema: &avro::Schema) -> Result<AvroPlan, String> {
-    let mut compiler = Compiler { builder: ValuePlanBuilder::new("Avro"), names: HashMap::new() };
+    let mut compiler = Compiler {
+        builder: ValuePlanBuilder::new("Avro"),
+        names: HashMap::new(),
+        failed_field: FailedField::default(),
+    };
     for reference in &schema.references {
         compiler.shape(reference).map_err(|error| in_reference(&error))?;
     }
@@ -60,6 +64,7 @@ impl JsonKind {
 
 struct Compiler<'s> {
     builder: ValuePlanBuilder,
+    failed_field: FailedField,
     /// Records, enums and fixed types by full name.
     names: HashMap<&'s str, Type>,
 }
@@ -139,7 +144,7 @@ impl<'s> Compiler<'s> {
         let ty = self.define(&record.name, Type::Struct(id));
         let mut fields = Vec::with_capacity(record.fields.len());
         for field in &record.fields {
-            let shape = self.shape(&field.ty).map_err(|error| in_field(&field.name, error))?;
+            let shape = self.shape(&field.ty).map_err(|error| self.failed_field.name(&field.name, error))?;
             fields.push((self.field(Some(&field.name), &shape, field.doc.as_deref())?, None));
         }
         let layout = fields.iter().map(|(field, _)| (&*field.name, field.ty));

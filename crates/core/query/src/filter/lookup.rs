@@ -1,21 +1,24 @@
 //! Finds the field that a name or path stands for.
 
-use kafkascope_base::suggest::did_you_mean;
+pub(super) mod error;
+
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::select::FieldPath;
 
+pub use self::error::FieldError;
 use super::field::wireshark::{self, Kind};
 use super::field::{self, Field, FieldType};
 use super::wireshark::hints;
 
 /// Like [`field`], with all fields of Wireshark that have values.
-pub fn column(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), String> {
+pub fn column(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), FieldError> {
     if name.eq_ignore_ascii_case("key") {
-        return Err("key is ambiguous: use api, or records.key".to_owned());
+        return Err("key is ambiguous: use api, or records.key".to_owned().into());
     }
     match wireshark::find(name) {
         Some(field) if field.is_whole_message() || field.ty == FieldType::Flag => {
-            Err(format!("{name} only works in filters; for the bytes of messages, use `kafkascope show --format hex`"))
+            Err(format!("{name} only works in filters; for the bytes of messages, use `kafkascope show --format hex`")
+                .into())
         }
         Some(field) => Ok((Field::Wireshark(field), field.ty)),
         None => field(name, catalog),
@@ -23,7 +26,7 @@ pub fn column(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), Strin
 }
 
 /// The error suggests a similar name.
-pub fn field(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), String> {
+pub fn field(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), FieldError> {
     if let Some(info) = field::find(name) {
         return Ok((info.field, info.ty));
     }
@@ -31,7 +34,8 @@ pub fn field(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), String
         return match field.kind {
             Kind::Length | Kind::Stream | Kind::Port(_) => Ok((field.field(), field.ty)),
             _ => {
-                Err(format!("{name} only works in filters; use a field such as host, broker, software or records.key"))
+                Err(format!("{name} only works in filters; use a field such as host, broker, software or records.key")
+                    .into())
             }
         };
     }
@@ -50,11 +54,9 @@ pub fn field(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), String
     let of_forms = field::FIELDS.iter().flat_map(|info| info.forms).filter_map(|form| form.names.first().copied());
     let of_records = ["records.key", "records.value", "records.timestamp"];
     let named = field::FIELDS.iter().map(|info| info.name).chain(of_forms).chain(of_records);
-    let mut hint = did_you_mean(name, named.filter(|other| other.contains('.') == name.contains('.')));
-    if hint.is_empty() {
-        hint = did_you_mean(last, field::paths::all_keys(catalog).iter().map(String::as_str));
-    }
-    Err(format!("unknown field {name:?}{hint}"))
+    Err(FieldError::from(format!("unknown field {name:?}"))
+        .or_suggest(name, named.filter(|other| other.contains('.') == name.contains('.')))
+        .or_suggest(last, field::paths::all_keys(catalog).iter().map(String::as_str)))
 }
 
 /// Parses the JSON path of a field that some message has.

@@ -508,7 +508,9 @@ impl<'t> Parser<'t> {
                 (foreign.field(), foreign.ty)
             }
             None if let Some(column) = self.column(name) => (FIELD_OF_COLUMNS, column.ty),
-            None => lookup::field(name, self.names.catalog).map_err(|message| self.error_at(place.clone(), message))?,
+            None => {
+                lookup::field(name, self.names.catalog).map_err(|error| self.error_at(place.clone(), error.into()))?
+            }
         };
         if let Some(note) = near::note_on_name(name) {
             self.note(note);

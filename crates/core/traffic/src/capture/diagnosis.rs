@@ -7,6 +7,7 @@ use kafkascope_protocol::wire::batch::{length_and_magic, offset_and_length};
 use kafkascope_protocol::wire::frame::{RequestHead, frame_size};
 use memchr::{memchr_iter, memmem};
 
+use super::OtherContent::{Explainable, Text, Unrelated};
 use super::pcap::{NEAR_SECONDS, YEAR_2000};
 use super::{Alteration, CaptureError};
 
@@ -39,7 +40,7 @@ pub(super) fn not_a_capture(bytes: &[u8]) -> CaptureError {
         return CaptureError::OtherFormat(name);
     }
     if bytes.get(257..262) == Some(b"ustar") {
-        return CaptureError::NotACapture("a tar archive; unpack it with: tar -xf FILE");
+        return CaptureError::NotACapture(Unrelated("a tar archive; unpack it with: tar -xf FILE"));
     }
     let start = bytes.get(..PREFIX).unwrap_or(bytes);
     if let Some(alteration) = altered_header(start) {
@@ -53,23 +54,27 @@ pub(super) fn not_a_capture(bytes: &[u8]) -> CaptureError {
     }
     let looks_like = match bytes {
         [] => return CaptureError::Empty,
-        [0x1f, 0x8b, ..] => "gzip",
-        [0x28, 0xb5, 0x2f, 0xfd, ..] => "zstd",
-        [0x04, 0x22, 0x4d, 0x18, ..] => "lz4",
-        [b'B', b'Z', b'h', ..] => "bzip2; decompress it with: bzip2 -d FILE",
-        [0xfd, b'7', b'z', b'X', b'Z', ..] => "xz; decompress it with: xz -d FILE",
-        [b'P', b'K', 3, 4, ..] => "a zip archive; unpack it with: unzip FILE",
-        [0x7f, b'E', b'L', b'F', ..] => "a program",
-        _ if KEY_LOG.iter().any(|start| bytes.starts_with(start)) => "a TLS key log",
-        _ if is_text(bytes) && has_hex_dump(start) => "a hex dump; decode it with: kafkascope explain -r FILE",
+        [0x1f, 0x8b, ..] => Unrelated("gzip"),
+        [0x28, 0xb5, 0x2f, 0xfd, ..] => Unrelated("zstd"),
+        [0x04, 0x22, 0x4d, 0x18, ..] => Unrelated("lz4"),
+        [b'B', b'Z', b'h', ..] => Unrelated("bzip2; decompress it with: bzip2 -d FILE"),
+        [0xfd, b'7', b'z', b'X', b'Z', ..] => Unrelated("xz; decompress it with: xz -d FILE"),
+        [b'P', b'K', 3, 4, ..] => Unrelated("a zip archive; unpack it with: unzip FILE"),
+        [0x7f, b'E', b'L', b'F', ..] => Unrelated("a program"),
+        _ if KEY_LOG.iter().any(|start| bytes.starts_with(start)) => Unrelated("a TLS key log"),
+        _ if is_text(bytes) && has_hex_dump(start) => {
+            Explainable("a hex dump; decode it with: kafkascope explain -r FILE")
+        }
         _ if is_text(bytes) && contains(start, b": Flags [") => {
-            "text printed by tcpdump; capture with: tcpdump -w FILE"
+            Text("text printed by tcpdump; capture with: tcpdump -w FILE")
         }
-        _ if is_text(bytes) => "text",
+        _ if is_text(bytes) => Text("text"),
         _ if is_log_segment(bytes) => {
-            "a Kafka log segment; decode it with: kafkascope explain --as record-batch -r FILE"
+            Explainable("a Kafka log segment; decode it with: kafkascope explain --as record-batch -r FILE")
         }
-        _ if is_request(bytes) => "Kafka messages without packets; decode them with: kafkascope explain -r FILE",
+        _ if is_request(bytes) => {
+            Explainable("Kafka messages without packets; decode them with: kafkascope explain -r FILE")
+        }
         _ => return CaptureError::UnknownFormat,
     };
     CaptureError::NotACapture(looks_like)

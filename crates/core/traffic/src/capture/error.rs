@@ -10,7 +10,7 @@ pub enum CaptureError {
     Empty,
     /// The file has another format.
     #[error("not a capture file: looks like {0}")]
-    NotACapture(&'static str),
+    NotACapture(OtherContent),
     /// The file isn't in any known format.
     #[error("not a capture file: unknown format; if Wireshark opens it, convert with: editcap -F pcap -T ether IN OUT")]
     UnknownFormat,
@@ -167,6 +167,20 @@ pub enum CaptureError {
         /// Total length.
         bytes: u64,
     },
+}
+
+/// What a file has instead of packets. Each text names the format, and may say how to read it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum OtherContent {
+    /// Bytes for `explain`, such as a hex dump. The text has the command.
+    #[error("{0}")]
+    Explainable(&'static str),
+    /// Text, which may have bytes in some notation.
+    #[error("{0}")]
+    Text(&'static str),
+    /// Anything else, such as an archive or a key log.
+    #[error("{0}")]
+    Unrelated(&'static str),
 }
 
 /// How a capture differs from what its format prescribes.

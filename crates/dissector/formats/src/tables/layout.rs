@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use kafkascope_base::suggest::did_you_mean;
 use kafkascope_document::ColumnType;
 use kafkascope_pipeline::Input;
 use kafkascope_protocol::protocol::{Catalog, Side};
@@ -91,7 +90,7 @@ impl TableLayout {
             Err(as_path) => match self.field_column(name, catalog) {
                 Ok(column) => column,
                 Err(_) if lookup::column(name, catalog).is_err() => return Err(as_path),
-                Err(as_field) => return Err(as_field),
+                Err(as_field) => return Err(as_field.into()),
             },
         };
         self.columns.push(Column { name: plain_name, ..column });
@@ -160,16 +159,15 @@ impl TableLayout {
         }
         let as_field = match self.field_column(name, catalog) {
             Ok(column) => return Ok(column),
-            Err(problem) if field.is_ok() && !JsonColumn::is_meant(name) => return Err(problem),
+            Err(problem) if field.is_ok() && !JsonColumn::is_meant(name) => return Err(problem.into()),
             Err(problem) => problem,
         };
         match self.json_column(name, catalog) {
             Ok(column) => Ok(column),
             Err(as_path) if JsonColumn::is_meant(name) => Err(as_path),
-            Err(_) if as_field.contains("did you mean") => Err(as_field),
             Err(_) => {
                 let own = self.table.columns();
-                Err(format!("{as_field}{}", did_you_mean(name, own.iter().map(|column| column.name.as_str()))))
+                Err(as_field.or_suggest(name, own.iter().map(|column| column.name.as_str())).into())
             }
         }
     }
@@ -187,7 +185,7 @@ impl TableLayout {
         Ok(Column { side, ..self.add(name, ColumnType::Text, Added::Json(path)) })
     }
 
-    fn field_column(&mut self, name: &str, catalog: &Catalog) -> Result<Column, String> {
+    fn field_column(&mut self, name: &str, catalog: &Catalog) -> Result<Column, lookup::FieldError> {
         let (side, name) = match name.split_once('.') {
             Some(("request", name)) if self.table == Table::Exchanges => (Some(Side::Request), name),
             Some(("response", name)) if self.table == Table::Exchanges => (Some(Side::Response), name),
@@ -202,7 +200,9 @@ impl TableLayout {
             return Ok(Column { name: name.to_owned(), ty: ColumnType::Text, side, source });
         }
         if side.is_none() && self.table == Table::Exchanges && differs_in_exchange(&field, ty) {
-            return Err(format!("both messages of an exchange have {name}; write request.{name} or response.{name}"));
+            return Err(
+                format!("both messages of an exchange have {name}; write request.{name} or response.{name}").into()
+            );
         }
         if let filter::Getter::Exchange(get) = field.getter()
             && self.table == Table::Exchanges
@@ -216,7 +216,9 @@ impl TableLayout {
         }
         if !self.fits_rows(&field, catalog) {
             let table = self.table.name();
-            return Err(format!("the table of {table} has no value of {name} for each row, but that of messages has"));
+            return Err(
+                format!("the table of {table} has no value of {name} for each row, but that of messages has").into()
+            );
         }
         if let Some(column) = Column::of_envelope(name, &field, ty) {
             return Ok(Column { side, ..column });

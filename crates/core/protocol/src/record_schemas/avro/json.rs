@@ -1,5 +1,6 @@
 //! The JSON of Avro schemas, which may have comments and be deeper than `serde_json` allows.
 
+use std::cell::Cell;
 use std::fmt;
 
 use serde::de::{self, Deserialize, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
@@ -12,13 +13,15 @@ pub(super) const MAX_DEPTH: usize = 400;
 const LEVELS_PER_PARSER: usize = 100;
 
 pub(super) fn parse(text: &str) -> Result<Value, String> {
-    let result = Nested(0).parse(text).or_else(|error| {
+    let is_too_deep = Cell::new(false);
+    let root = Nested { depth: 0, is_too_deep: &is_too_deep };
+    let result = root.parse(text).or_else(|error| {
         // Java's parser allows comments, and schema files often have them.
         let without = without_comments(text);
-        if without == text { Err(error) } else { Nested(0).parse(&without) }
+        if without == text { Err(error) } else { root.parse(&without) }
     });
     result.map_err(|error| {
-        if error.is_data() && error.to_string().starts_with(TOO_DEEP) {
+        if is_too_deep.get() {
             format!("its JSON exceeds the limit of {MAX_DEPTH} levels of nesting")
         } else {
             format!("invalid JSON: {error}")
@@ -26,13 +29,15 @@ pub(super) fn parse(text: &str) -> Result<Value, String> {
     })
 }
 
-const TOO_DEEP: &str = "too deep";
-
-/// A value in this number of arrays and objects.
+/// A value inside of arrays and objects.
 #[derive(Clone, Copy)]
-struct Nested(usize);
+struct Nested<'n> {
+    depth: usize,
+    /// Says why parsing has failed, because serde's errors only carry a text.
+    is_too_deep: &'n Cell<bool>,
+}
 
-impl Nested {
+impl Nested<'_> {
     fn parse(self, text: &str) -> serde_json::Result<Value> {
         let mut reader = serde_json::Deserializer::from_str(text);
         let value = reader.deserialize_any(self)?;
@@ -40,15 +45,19 @@ impl Nested {
     }
 
     fn inner<E: de::Error>(self) -> Result<Self, E> {
-        if self.0 < MAX_DEPTH { Ok(Self(self.0 + 1)) } else { Err(E::custom(TOO_DEEP)) }
+        if self.depth >= MAX_DEPTH {
+            self.is_too_deep.set(true);
+            return Err(E::custom("too deep"));
+        }
+        Ok(Self { depth: self.depth + 1, ..self })
     }
 }
 
-impl<'de> DeserializeSeed<'de> for Nested {
+impl<'de> DeserializeSeed<'de> for Nested<'_> {
     type Value = Value;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
-        if self.0.is_multiple_of(LEVELS_PER_PARSER) {
+        if self.depth.is_multiple_of(LEVELS_PER_PARSER) {
             self.parse(<&RawValue>::deserialize(deserializer)?.get()).map_err(de::Error::custom)
         } else {
             deserializer.deserialize_any(self)
@@ -56,7 +65,7 @@ impl<'de> DeserializeSeed<'de> for Nested {
     }
 }
 
-impl<'de> Visitor<'de> for Nested {
+impl<'de> Visitor<'de> for Nested<'_> {
     type Value = Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

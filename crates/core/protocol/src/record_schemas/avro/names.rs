@@ -110,9 +110,20 @@ pub(super) fn full_name(name: &str, namespace: &str) -> String {
     }
 }
 
-/// Names the innermost field with an error.
-pub(crate) fn in_field(name: &str, error: String) -> String {
-    if error.starts_with("field ") { error } else { format!("field {}: {error}", quoted(name)) }
+/// Names the innermost field with an error, while that error passes through the fields around it.
+#[derive(Default)]
+pub(crate) struct FailedField {
+    is_named: bool,
+}
+
+impl FailedField {
+    pub(crate) fn name(&mut self, field: &str, error: String) -> String {
+        if self.is_named {
+            return error;
+        }
+        self.is_named = true;
+        format!("field {}: {error}", quoted(field))
+    }
 }
 
 /// Says that an error isn't in the main schema.

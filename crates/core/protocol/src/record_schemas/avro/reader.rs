@@ -7,7 +7,7 @@ use std::rc::Rc;
 use serde_json::Value;
 
 use super::json::{MAX_DEPTH, parse};
-use super::names::{MAX_NAME, NamedTypes, Object, full_name, in_field, in_reference, quoted};
+use super::names::{FailedField, MAX_NAME, NamedTypes, Object, full_name, in_reference, quoted};
 use super::schema::{Field, Primitive, Record, Schema, Type};
 use crate::record_schemas::connect;
 use crate::record_schemas::logical::{Logical, Semantic};
@@ -37,6 +37,7 @@ pub(super) struct Reader<'l> {
     /// The nesting of types, including those from other files.
     depth: usize,
     members: usize,
+    failed_field: FailedField,
     /// Reading failed because of an undefined name.
     pub(super) has_undefined_type: bool,
 }
@@ -49,6 +50,7 @@ impl<'l> Reader<'l> {
             canonical: String::new(),
             depth: 0,
             members: 0,
+            failed_field: FailedField::default(),
             has_undefined_type: false,
         }
     }
@@ -152,7 +154,7 @@ impl<'l> Reader<'l> {
             self.separate(fields.len());
             self.write(format_args!("{{\"name\":\"{own}\",\"type\":"));
             let ty = required(field, "type").and_then(|ty| self.read_type(ty, namespace));
-            let ty = ty.map_err(|error| in_field(own, error))?;
+            let ty = ty.map_err(|error| self.failed_field.name(own, error))?;
             self.canonical.push('}');
             self.count_member()?;
             let doc = field.get("doc").and_then(Value::as_str).map(str::to_owned);

@@ -100,7 +100,7 @@ impl<'t> Parser<'t> {
             let values = convert(value, ty, Operator::Equal, self.names)?;
             Ok(Condition { field, operator: Operator::Equal, values })
         };
-        let condition = lookup::field(name, self.names.catalog).and_then(parse);
+        let condition = lookup::field(name, self.names.catalog).map_err(String::from).and_then(parse);
         let condition = condition.map_err(|message| self.error_at(place.clone(), message))?;
         self.condition(condition, place.clone())
     }

@@ -1,10 +1,10 @@
 //! What to use instead of the fields of Wireshark that we don't have.
 
-use kafkascope_base::suggest::did_you_mean;
 use kafkascope_protocol::protocol::Catalog;
 
 use super::super::field::paths::all_keys;
 use crate::filter::field::wireshark::{WIRESHARK_FIELDS, find};
+use crate::filter::lookup::error::FieldError;
 
 /// Beginnings of names, and advice. The first that fits applies.
 const HINTS: &[(&[&str], &str)] = &[
@@ -39,24 +39,24 @@ const HINTS: &[(&[&str], &str)] = &[
 ];
 
 /// The error for a name that looks like one of Wireshark's, but is no field.
-pub(in super::super) fn unsupported(name: &str, catalog: &Catalog) -> Option<String> {
+pub(in super::super) fn unsupported(name: &str, catalog: &Catalog) -> Option<FieldError> {
     if name.split_once('[').is_some_and(|(field, _)| find(field).is_some()) {
-        return Some("slices aren't supported; use contains, or matches \"^text\"".to_owned());
+        return Some("slices aren't supported; use contains, or matches \"^text\"".to_owned().into());
     }
     if let Some((_, hint)) = HINTS.iter().find(|(starts, _)| starts.iter().any(|start| name.starts_with(start))) {
-        return Some(format!("Wireshark's {name} isn't supported; {hint}"));
+        return Some(format!("Wireshark's {name} isn't supported; {hint}").into());
     }
     let (protocol, rest) = name.split_once('.').filter(|(protocol, _)| find(protocol).is_some())?;
     let siblings = WIRESHARK_FIELDS.iter().map(|field| field.name);
     let siblings = siblings.filter(|other| other.split_once('.').is_some_and(|(start, _)| start == protocol));
     if protocol != "kafka" {
-        return Some(format!("{name} isn't supported; these are: {}", siblings.collect::<Vec<_>>().join(", ")));
+        return Some(format!("{name} isn't supported; these are: {}", siblings.collect::<Vec<_>>().join(", ")).into());
     }
-    let mut similar = did_you_mean(name, siblings.filter(|other| other.starts_with(name)));
-    if similar.is_empty() {
-        similar = did_you_mean(&rest.replace('_', ""), all_keys(catalog).iter().map(String::as_str));
-    }
-    Some(format!("{name} isn't supported, but every field works by its name in `kafkascope export`{similar}"))
+    let problem = format!("{name} isn't supported, but every field works by its name in `kafkascope export`");
+    let error = FieldError::from(problem)
+        .or_suggest(name, siblings.filter(|other| other.starts_with(name)))
+        .or_suggest(&rest.replace('_', ""), all_keys(catalog).iter().map(String::as_str));
+    Some(error)
 }
 
 /// The error for an operator or function of Wireshark that we don't have.
