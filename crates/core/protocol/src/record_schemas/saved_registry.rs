@@ -3,6 +3,7 @@
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 use std::path::Path;
@@ -90,7 +91,7 @@ impl SavedRegistry {
         if text.trim_start().starts_with('<') {
             return Err(format!("HTML or XML instead of JSON; {EXPECTED}"));
         }
-        for value in serde_json::Deserializer::from_str(text).into_iter::<&RawValue>() {
+        for value in serde_json::Deserializer::from_str(&with_json_nulls(text)).into_iter::<&RawValue>() {
             let value = value.map_err(|error| {
                 if error.is_eof() { format!("truncated JSON: {error}") } else { format!("invalid JSON: {error}") }
             })?;
@@ -288,6 +289,21 @@ impl fmt::Debug for SavedRegistry {
 
 const EXPECTED: &str = "expected the answer of GET /schemas, or the output of `kafkascope schema fetch`";
 
+/// `kcat -Z` prints a tombstone as `NULL`. At the end of a line, that can't be inside of a JSON string.
+fn with_json_nulls(text: &str) -> Cow<'_, str> {
+    if !text.lines().any(|line| line.ends_with("NULL")) {
+        return Cow::Borrowed(text);
+    }
+    let mut json = String::with_capacity(text.len());
+    for line in text.lines() {
+        match line.strip_suffix("NULL") {
+            Some(key) => json.extend([key, "null\n"]),
+            None => json.extend([line, "\n"]),
+        }
+    }
+    Cow::Owned(json)
+}
+
 /// Collects rows, and what is needed to explain a file without any.
 #[derive(Default)]
 struct Loader {
@@ -302,16 +318,18 @@ struct Loader {
 
 impl Loader {
     fn add(&mut self, value: &RawValue) {
-        // A tombstone deletes the version in its key permanently.
-        if let Some((subject, version)) = self.schema_key.take()
-            && value.get() == "null"
-        {
-            self.registry.remove_version(Subject::parse(&subject), version);
+        let key = self.schema_key.take();
+        if value.get() == "null" {
+            return self.add_tombstone(key);
         }
         if !value.get().starts_with('{') {
             return;
         }
         let Ok(json) = serde_json::from_str::<Value>(value.get()) else { return self.registry.damaged_rows += 1 };
+        // kcat prints nothing for a tombstone, so the next key follows.
+        if json.get("keytype").is_some() {
+            self.add_tombstone(key);
+        }
         let row = Row::from_json(&json);
         if row.is_none() {
             self.add_deletion(&json);
@@ -323,6 +341,13 @@ impl Loader {
             Some(true) => self.has_rows = true,
             Some(false) => self.has_nameless_row = true,
             None => self.error = self.error.take().or_else(|| ServerError::from_json(&json)),
+        }
+    }
+
+    /// A tombstone deletes the version in its key permanently.
+    fn add_tombstone(&mut self, schema_key: Option<(String, i32)>) {
+        if let Some((subject, version)) = schema_key {
+            self.registry.remove_version(Subject::parse(&subject), version);
         }
     }
 
@@ -340,7 +365,9 @@ impl Loader {
         }
     }
 
-    fn finish(self) -> Result<SavedRegistry, String> {
+    fn finish(mut self) -> Result<SavedRegistry, String> {
+        let key_without_value = self.schema_key.take();
+        self.add_tombstone(key_without_value);
         // Also among valid pages, because the rows of one page are missing.
         if let Some(ServerError { code, message }) = self.error {
             return Err(format!("the file has an error of the registry instead of schemas: {message} (code {code})"));

@@ -128,6 +128,25 @@ fn deletions_in_the_schemas_topic_count() {
 }
 
 #[test]
+fn tombstones_count_as_kcat_prints_them() {
+    let key = |version| json!({ "keytype": "SCHEMA", "subject": "a", "version": version, "magic": 1 });
+    let noop = json!({ "keytype": "NOOP", "magic": 0 });
+    for (tombstone, end) in [("", "\n"), ("NULL", "\n"), ("NULL", "\r\n")] {
+        let records = [
+            format!("{noop}\t{tombstone}"),
+            format!("{}\t{}", key(1), row("a", 1, 1, "first")),
+            format!("{}\t{}", key(2), row("a", 2, 2, "NULL")),
+            format!("{}\t{tombstone}", key(1)),
+            format!("{}\t{}", key(3), row("a", 3, 3, "third")),
+            format!("{}\t{tombstone}", key(3)),
+        ];
+        let registry = SavedRegistry::parse(&records.join(end)).unwrap();
+        let schemas = [1, 2, 3].map(|id| by_id(&registry, id, None));
+        assert_eq!(schemas, ["not in the registry", "NULL", "not in the registry"], "{tombstone:?}");
+    }
+}
+
+#[test]
 fn explains_files_without_schemas() {
     for (file, expected) in [
         ("", "no registered schemas"),
