@@ -98,7 +98,8 @@ fn run(line: &CommandLine, terminal: Terminal) -> anyhow::Result<End> {
     if line.asks_for_fields() {
         return context.output.print(&filter::fields());
     }
-    dispatch(&line.command, &mut context).map_err(|error| context.input.with_advice(error))
+    let lacks_output = matches!(line.command, Command::Slice(_)) && line.common.output.is_none();
+    dispatch(&line.command, &mut context).map_err(|error| context.input.with_advice(error, lacks_output))
 }
 
 /// Only `proxy` changes the context, to protect the files that a client's settings name.

@@ -131,8 +131,9 @@ impl Input {
 
     /// Leads to an option or to `explain` if a command has failed because its input is no file, or has bytes instead of
     /// packets.
-    pub(super) fn with_advice(&self, error: anyhow::Error) -> anyhow::Error {
-        if let Some(tip) = stray_words::tip(&self.files, self.filter_options.text.as_deref(), self.catalog, &error) {
+    pub(super) fn with_advice(&self, error: anyhow::Error, lacks_output: bool) -> anyhow::Error {
+        let filter = self.filter_options.text.as_deref();
+        if let Some(tip) = stray_words::tip(&self.files, filter, lacks_output, self.catalog, &error) {
             return anyhow!("{error:#}\ntip: {tip}");
         }
         let Some(OpenError::Capture { name, error: refusal }) = error.downcast_ref() else { return error };

@@ -7,13 +7,20 @@ use kafkascope_protocol::protocol::Catalog;
 use kafkascope_proxy::address::Address;
 use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
-use kafkascope_traffic::capture::OpenError;
+use kafkascope_traffic::capture::{OpenError, with_other_extension};
 
 use super::foreign_options::quoted;
 use super::tour;
 
-/// The tip for an error about one of the `files` that doesn't exist. `filter` is the text of `--filter`.
-pub(super) fn tip(files: &[PathBuf], filter: Option<&str>, catalog: &Catalog, error: &anyhow::Error) -> Option<String> {
+/// The tip for an error about one of the `files` that doesn't exist. `filter` is the text of `--filter`, and
+/// `lacks_output` says that `slice` has no `-o`.
+pub(super) fn tip(
+    files: &[PathBuf],
+    filter: Option<&str>,
+    lacks_output: bool,
+    catalog: &Catalog,
+    error: &anyhow::Error,
+) -> Option<String> {
     let names = files.iter().filter(|path| !path.exists()).filter_map(|path| path.to_str());
     let missing: Vec<&str> = names.filter(|name| !["-", tour::PATH].contains(name)).collect();
     let first = *missing.first()?;
@@ -29,6 +36,13 @@ pub(super) fn tip(files: &[PathBuf], filter: Option<&str>, catalog: &Catalog, er
              tip: to capture from a network interface, choose one with: kafkascope live",
             quoted(&broker)
         ));
+    }
+    if looks_like_path(first) {
+        if lacks_output && matches!(files, [_, .., last] if last == Path::new(first)) {
+            return Some(format!("to write to this file, use: -o {}", quoted(first)));
+        }
+        let meant = with_other_extension(Path::new(first))?;
+        return Some(format!("a similar file exists: {}", quoted(meant.to_str()?)));
     }
     if missing.iter().any(|word| looks_like_path(word)) {
         return None;

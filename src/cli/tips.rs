@@ -30,7 +30,7 @@ pub(super) fn correct(mut error: clap::Error, root: &Command, arguments: &[OsStr
     error
 }
 
-/// The tip for an argument that needs a subcommand, an option or `--` before it.
+/// The tip for an argument that needs a subcommand, an option, `--` or `and` before it.
 fn missing_word(error: &clap::Error, root: &Command, words: &[OsString]) -> Option<String> {
     match (words.first()?.to_str()?, error.kind()) {
         ("schema", ErrorKind::InvalidSubcommand) => {
@@ -51,6 +51,11 @@ fn missing_word(error: &clap::Error, root: &Command, words: &[OsString]) -> Opti
             let typed = text(error, ContextKind::InvalidValue).or_else(|| text(error, ContextKind::InvalidArg))?;
             let version: u16 = typed.trim_start_matches('v').parse().ok()?;
             Some(format!("for a version of the API, use: --version {version}"))
+        }
+        (_, ErrorKind::ArgumentConflict) => {
+            let option = text(error, ContextKind::InvalidArg)?;
+            let is_repeated_filter = option.starts_with("--filter ") && text(error, ContextKind::PriorArg)? == option;
+            is_repeated_filter.then(|| "join the conditions with `and` or `or`: -f 'Produce and error'".to_owned())
         }
         _ => None,
     }

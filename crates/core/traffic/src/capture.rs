@@ -75,7 +75,7 @@ pub use description::{Flow, InputDescription};
 pub use error::{Alteration, CaptureError, OtherContent};
 pub use extras::Extras;
 pub(crate) use fingerprint::{Fingerprint, Viewpoint};
-pub use folders::{expand_folders, is_capture};
+pub use folders::{expand_folders, is_capture, with_other_extension};
 pub use generator::Generator;
 pub(crate) use multipath::{Mapping, MultipathOption};
 pub use names::{Interface, InterfaceId, Names};

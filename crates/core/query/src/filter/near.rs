@@ -75,6 +75,11 @@ pub(super) fn of_comparison(name: &str, field: &Field, operator: Operator, text:
         (Field::Side, Operator::Equal) => near.push(format!("{name}!={value}")),
         // Most fields are absent where they would be 0.
         (_, Operator::Equal) if text.trim_end_matches(char::is_alphabetic) == "0" => near.push(format!("not {name}")),
+        // After `=`, the dot of a regular expression is an ordinary character.
+        (_, Operator::Equal) if text.contains(".*") => {
+            near.push(format!("{name}={}", literal(&text.replace(".*", "*"))));
+            near.push(format!("{name} matches {}", quote(text)));
+        }
         (_, Operator::Equal | Operator::Contains) if !text.contains('*') => {
             if operator == Operator::Equal {
                 near.push(format!("{name} contains {value}"));

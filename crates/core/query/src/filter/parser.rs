@@ -417,10 +417,34 @@ impl<'t> Parser<'t> {
                 }
                 self.line(&text, place)?
             }
+            Token::Comma if let Some(condition) = self.list_as_set() => {
+                return Err(self.error_at(place, format!("for several values, write {condition}")));
+            }
             _ => return Err(self.error_at(place, "expected a condition".to_owned())),
         };
         self.depth -= 1;
         Ok(expression)
+    }
+
+    /// The condition with a set, if the comma that was just read is the first in a list such as `topic=a,b`.
+    fn list_as_set(&self) -> Option<String> {
+        let (before, mut rest) = self.tokens.split_at_checked(self.next - 1)?;
+        let [.., (Token::Word(name), _), (operator, _), (_, first)] = before else { return None };
+        let operator = match operator.comparison()? {
+            Comparison::Is(Operator::Equal) => "in",
+            Comparison::IsNot(Operator::Equal) => "not in",
+            _ => return None,
+        };
+        let mut values = vec![self.text.get(first.clone())?];
+        while let [(Token::Comma, _), (Token::Word(_) | Token::Quoted(_), place), later @ ..] = rest {
+            // In `topic=a, partition=1`, the comma stands for `and`.
+            if later.first().is_some_and(|(next, _)| next.comparison().is_some()) {
+                break;
+            }
+            values.push(self.text.get(place.clone())?);
+            rest = later;
+        }
+        (values.len() > 1).then(|| format!("{name} {operator} {{{}}}", values.join(", ")))
     }
 
     fn is_before_wireshark_field(&self) -> bool {

@@ -26,6 +26,16 @@ pub fn expand_folders(paths: &[PathBuf]) -> Result<Vec<PathBuf>, OpenError> {
     Ok(files)
 }
 
+/// A capture that may have been meant by a path that doesn't exist: `shop.pcapng` or `shop.pcap.gz` for `shop.pcap`.
+pub fn with_other_extension(path: &Path) -> Option<PathBuf> {
+    let stem = path.file_stem()?.to_str()?;
+    let has_stem = |name: &str| name.strip_prefix(stem).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
+    // The parent of a bare name is empty, and can't be listed.
+    let entries = Path::new(".").join(path.parent()?).read_dir().ok()?;
+    let names = entries.flatten().filter_map(|entry| entry.file_name().into_string().ok());
+    names.filter(|name| has_stem(name)).map(|name| path.with_file_name(name)).filter(|file| is_capture(file)).min()
+}
+
 fn captures_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in folder.read_dir()? {

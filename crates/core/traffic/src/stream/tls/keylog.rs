@@ -15,6 +15,7 @@ use super::handshake::SessionId;
 use super::hellos::Hellos;
 use super::key_material::{Random, Secret, hex};
 use super::searches::Searches;
+use crate::capture::{Captures, Reread};
 
 /// The kind of a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,10 +121,13 @@ impl KeyLog {
     /// Reads a key log. A regular file is read on as it grows, whenever secrets are missing.
     ///
     /// # Errors
-    /// When it can't be read, or is a pipe or device that doesn't end.
+    /// When it can't be read, is a capture file, or is a pipe or device that doesn't end.
     pub fn add_file(&mut self, path: &Path) -> io::Result<()> {
         if std::fs::metadata(path)?.is_file() {
             File::open(path)?;
+            if Captures::new().add_file(path, Reread::No).is_ok() {
+                return Err(io::Error::new(io::ErrorKind::InvalidData, "it is a capture, not a key log"));
+            }
             self.follow(path);
         } else {
             self.add(&kafkascope_base::small_file::read(path, MAX_PIPE)?);
