@@ -263,6 +263,7 @@ fn exchanges_of_real_clients_and_brokers_conform() {
 
 fn violation(request: &[u8], response: Option<&[u8]>) -> (Vec<&'static str>, String) {
     let violations = check_exchange(request, response).unwrap_err();
+    assert!(!violations.to_string().contains("show -m"), "a test has no capture to show: {violations}");
     (violations.findings.iter().map(|it| it.name).collect(), violations.to_string())
 }
 

@@ -247,8 +247,8 @@ fn a_topic_with_a_subject_needs_schema_ids() {
     let place = "offset 40 of partition 3 from shop at 10.0.0.200 (byte 0: expected a schema id)";
     for part in ["key", "value"] {
         let expected = format!(
-            "1 {part} in orders doesn't start with a known schema id. It is at {place}. The registry has the subject \
-             orders-{part}."
+            "1 {part} in orders doesn't start with a known schema id. It is at {place}. The registry has a subject \
+             for the {part}s of orders."
         );
         assert_eq!(with_subject(&format!("orders-{part}"), &batch(0, &[PLAIN])).0, [expected]);
     }
