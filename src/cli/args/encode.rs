@@ -28,7 +28,7 @@ pub(crate) struct EncodeArgs {
 
 const EXAMPLES: &str = r#"Examples:
   echo '{"api":"Metadata","apiVersion":12,"type":"request"}' | kafkascope encode
-  kafkascope export -m 5 shop.pcapng | jq '.body.acks = 1' | kafkascope encode
+  kafkascope export -m 77 shop.pcapng | jq '.body.acks=1' | kafkascope encode
   kafkascope encode --format pcapng -o expected.pcapng messages.json"#;
 
 impl EncodeArgs {

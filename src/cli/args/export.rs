@@ -31,8 +31,8 @@ pub(crate) struct ExportArgs {
     /// Write each request and its response in one line
     ///
     /// A line is {"request":{...},"response":{...}}, with null for a message that the capture doesn't have. Produced
-    /// records have the offset that the broker gave them in `_logOffset`. -m and -f select an exchange by either of its
-    /// messages. With CSV and Parquet, this is the same as --table exchanges.
+    /// records have the offset that the broker gave them in `_logOffset`. -m selects an exchange by either of its
+    /// messages, and -f judges it as a whole. With CSV and Parquet, this is the same as --table exchanges.
     #[arg(long, conflicts_with_all = ["table", "columns"], hide_short_help = true)]
     pub(crate) exchanges: bool,
     /// Write a row for each record, as --table records does
