@@ -18,8 +18,8 @@ use kafkascope_traffic::conversation;
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::{self, Pairs};
 
-use crate::jobs::topic_names::TopicBrokers;
 use crate::pasted::Pasted;
+use crate::topic_brokers::TopicBrokers;
 
 /// Something that the UI can show.
 pub struct Document {

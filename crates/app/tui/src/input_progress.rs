@@ -20,7 +20,8 @@ use crate::clock::Clock;
 use crate::document::{InputControl, InputOptions, OpenInput};
 use crate::jobs::task::INDEXING;
 use crate::jobs::worker::{Worker, Workers};
-use crate::{Index, Subject, TopicBrokers};
+use crate::topic_brokers::TopicBrokers;
+use crate::{Index, Subject};
 
 pub(crate) struct InputProgress {
     pub(crate) index: Arc<Index>,

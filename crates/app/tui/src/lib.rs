@@ -40,18 +40,20 @@ mod screen;
 mod shell;
 mod table;
 mod terminal;
+mod topic_brokers;
 mod ui;
 mod views;
 
 pub use document::{Document, FirstInput, InputControl, InputOptions};
 pub use event::Exit;
-pub use jobs::topic_names::{FOLLOWING_INTERVAL, TopicBrokers};
+pub use jobs::topic_names::FOLLOWING_INTERVAL;
 pub use pasted::Pasted;
 pub use proxy_info::ProxyInfo;
 pub use shell::{Threads, run};
 #[cfg(unix)]
 pub use terminal::describe_input;
 pub use terminal::prepare;
+pub use topic_brokers::TopicBrokers;
 
 #[cfg(test)]
 mod tests;

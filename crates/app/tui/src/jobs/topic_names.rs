@@ -1,10 +1,9 @@
 //! Gets the names of topics from brokers in the background: for `:topics kafka://HOST:PORT`, and again for new ids.
 
-use std::fmt;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use kafkascope_protocol::dissect::{LateNames, TopicNames};
+use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_query::filter::Filter;
 use kafkascope_traffic::capture::Flow;
 use kafkascope_traffic::topic_sources::{ANY_BROKER, WHY_UNNAMED, suggested_url};
@@ -12,25 +11,7 @@ use kafkascope_traffic::topic_sources::{ANY_BROKER, WHY_UNNAMED, suggested_url};
 use super::worker::{Worker, Workers};
 use crate::components::request::{Requests, fail, notify};
 use crate::input_progress::InputProgress;
-
-/// The brokers that the user has named. The program connects to them, because the UI knows no network.
-pub trait TopicBrokers: fmt::Debug + Send + Sync {
-    /// Where the names arrive that weren't there at the start.
-    fn late_names(&self) -> &LateNames;
-
-    /// Whether there is any broker to [follow](TopicBrokers::follow).
-    fn has_answered(&self) -> bool;
-
-    /// Whether a broker gets the user's login or certificate. No address from a capture is suggested then.
-    fn has_client_settings(&self) -> bool;
-
-    /// Asks the broker at `kafka://HOST:PORT`, which may take seconds. Both results are sentences for the user.
-    fn add(&self, url: &str, names: &TopicNames) -> Result<String, String>;
-
-    /// Compares the brokers' answers with the names of an input, and asks again if it is time for that. Returns a note
-    /// if something is wrong.
-    fn follow(&self, names: &TopicNames, is_live: bool, now: Instant) -> Option<String>;
-}
+use crate::topic_brokers::TopicBrokers;
 
 /// Time between two calls of [`TopicBrokers::follow`].
 pub const FOLLOWING_INTERVAL: Duration = Duration::from_millis(250);
