@@ -36,7 +36,7 @@ impl Captured<'_> {
             topics,
             names,
         };
-        DecodedMessage::without_index(&message, options.decoding.with_topics(topics), &options.zone, &Arc::default())
+        DecodedMessage::captured(&message, None, options.decoding.with_topics(topics), &options.zone, &Arc::default())
     }
 }
 

@@ -2,6 +2,7 @@
 
 use kafkascope_base::text::one_line;
 use kafkascope_inspect::decoded::DecodedMessage;
+use kafkascope_inspect::decoded::origin::Origin;
 use kafkascope_protocol::dissect::{Member, NodeKind, Scope, Span, Value, value_of};
 use kafkascope_protocol::protocol::{Catalog, Code, Enumeration, Field, SchemaField, Side, Type};
 use kafkascope_query::names::interface_label;
@@ -17,7 +18,7 @@ pub(crate) fn describe_meaning(catalog: &Catalog, message: &DecodedMessage<'_>, 
     let Some(kind) = message.kind(node) else { return info };
     if node == 0 {
         info.push(("message", message.heading.clone()));
-        info.extend(message.comments.iter().map(|comment| ("comment", one_line(comment))));
+        info.extend(message.comments().iter().map(|comment| ("comment", one_line(comment))));
     }
     // An element means what its array does.
     let array = message.parent(node).filter(|_| matches!(kind.member(), Some(Member::Element(..))));
@@ -76,21 +77,21 @@ fn location(message: &DecodedMessage<'_>, node: u32) -> String {
             if is_compressed { format!("decompressed from {}: ", message.name(parent)) } else { String::new() };
         return source + &location(message, parent);
     }
-    captured_at(message, span)
+    message.origin.as_ref().map(|origin| captured_at(origin, span)).unwrap_or_default()
 }
 
 /// The packets that have a range of the frame, and its offsets in the stream and the file.
-pub(crate) fn captured_at(message: &DecodedMessage<'_>, span: Span) -> String {
-    let Some(first) = message.chunk(span.start) else { return String::new() };
-    let last = message.chunk(span.end().saturating_sub(1)).unwrap_or(first);
+pub(crate) fn captured_at(origin: &Origin, span: Span) -> String {
+    let Some(first) = origin.chunk(span.start) else { return String::new() };
+    let last = origin.chunk(span.end().saturating_sub(1)).unwrap_or(first);
     let packets = match (first.packet, last.packet) {
         (first, last) if first == last => format!("packet {first}"),
         (first, last) => format!("packets {first} to {last}"),
     };
-    let interface = message.names.interface(first.place.interface);
+    let interface = origin.names.interface(first.place.interface);
     let interface = interface.map(|interface| format!(" on {}", interface_label(&interface))).unwrap_or_default();
-    let stream = message.stream_offset + u64::from(span.start);
-    let file = in_file(message.file_offset(span.start), message.is_capture_compressed);
+    let stream = origin.stream_offset + u64::from(span.start);
+    let file = in_file(origin.file_offset(span.start), origin.is_capture_compressed());
     format!("{packets}{interface}, stream offset {stream}{file}")
 }
 

@@ -167,7 +167,7 @@ impl Pattern {
         }
         let Some(regex) = self.regex() else { return false };
         is_in_line(regex, &message.describer(), node as usize, &mut NodeLine::default())
-            || node == 0 && is_in_comments(regex, &message.comments)
+            || node == 0 && is_in_comments(regex, message.comments())
     }
 }
 

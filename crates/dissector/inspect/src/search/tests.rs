@@ -192,7 +192,7 @@ fn finds_the_same_in_values_with_schemas() {
 fn finds_comments_correlation_ids_and_empty_matches() {
     let sample = Sample::new(&capture_path("tour.pcapng"), DecodeOptions::new(catalog()));
     let mut rng = Rng::with_seed(3);
-    let comment = sample.messages.iter().find_map(|(message, _)| message.comments.first()).unwrap();
+    let comment = sample.messages.iter().find_map(|(message, _)| message.comments().first()).unwrap();
     assert!(sample.compare(&Pattern::parse(&kafkascope_base::text::one_line(comment), false).unwrap(), &mut rng) > 0);
     assert_eq!(sample.compare(&Pattern::parse("/q*/", false).unwrap(), &mut rng), sample.messages.len());
     let with_id = sample.messages.iter().filter(|(_, row)| row.get(Cell::Correlation) == "3");

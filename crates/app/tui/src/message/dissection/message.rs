@@ -43,11 +43,11 @@ impl Dissection for Arc<DecodedMessage<'_>> {
             return vec![reference];
         }
         // Pasted bytes, repairs and changed copies were never captured, and their headings say what they are.
-        let (Some(time), Variant::Sent) = (self.time, &self.variant) else {
+        let (Some(origin), Variant::Sent) = (&self.origin, &self.variant) else {
             return vec![if self.heading.width() <= room { self.heading.clone() } else { name }];
         };
         let mut time_of_day = String::new();
-        zone.write_time_of_day(&mut time_of_day, time);
+        zone.write_time_of_day(&mut time_of_day, origin.time);
         // The heading is `#7 TIME FROM -> TO, remarks`.
         let after_time = self.heading.splitn(3, ' ').nth(2).unwrap_or_default();
         let (addresses, remarks) = after_time.split_once(", ").unwrap_or((after_time, ""));
@@ -70,7 +70,7 @@ impl Dissection for Arc<DecodedMessage<'_>> {
         let name = match self.variant {
             Variant::Repaired => "repaired frame",
             Variant::Changed(_) => "changed copy",
-            Variant::Sent if self.is_pasted => "bytes",
+            Variant::Sent if self.is_pasted() => "bytes",
             Variant::Sent => "frame",
         };
         name.to_owned()
@@ -93,23 +93,23 @@ impl Dissection for Arc<DecodedMessage<'_>> {
     }
 
     fn stream_offset(&self) -> Option<u64> {
-        self.is_captured().then_some(self.stream_offset)
+        self.origin.as_ref().filter(|_| self.is_as_sent()).map(|origin| origin.stream_offset)
     }
 
     fn is_captured(&self) -> bool {
-        !self.is_pasted && self.is_as_sent()
+        !self.is_pasted() && self.is_as_sent()
     }
 
     fn file_offset(&self, offset: u32) -> Option<u64> {
-        DecodedMessage::file_offset(self, offset)
+        self.origin.as_ref()?.file_offset(offset)
     }
 
     fn offset_of(&self, file_offset: u64) -> Option<u64> {
-        self.frame_offset(file_offset)
+        self.origin.as_ref()?.frame_offset(file_offset)
     }
 
     fn captured_at(&self, span: Span) -> String {
-        if self.is_pasted { "not in a capture".to_owned() } else { captured_at(self, span) }
+        self.origin.as_ref().map_or_else(|| "not in a capture".to_owned(), |origin| captured_at(origin, span))
     }
 
     fn node_at(&self, buffer: u32, offset: u32) -> Option<u32> {
@@ -122,7 +122,7 @@ impl Dissection for Arc<DecodedMessage<'_>> {
         let (mut levels, mut rows) = (Vec::new(), 1 + children(&0).count());
         let mut level: Vec<u32> = children(&0).filter(is_body).collect();
         // Record batches and payloads on their own have no body.
-        if level.is_empty() && self.is_pasted {
+        if level.is_empty() && self.is_pasted() {
             level = children(&0).collect();
         }
         while !level.is_empty() {
@@ -254,7 +254,7 @@ impl Dissection for Arc<DecodedMessage<'_>> {
     fn remarks(&self, node: u32, line: &NodeLine) -> Vec<String> {
         let ty = self.kind(node).and_then(NodeKind::member).map(Member::ty);
         let reading = ty.and_then(|ty| encoding::interpretations(ty, self.bytes(node)).into_iter().next());
-        let comments = self.comments.iter().filter(|_| node == 0).map(|comment| one_line(comment));
+        let comments = self.comments().iter().filter(|_| node == 0).map(|comment| one_line(comment));
         reading.into_iter().chain([line.note.clone()]).chain(comments).collect()
     }
 
