@@ -60,7 +60,6 @@ mod api;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod cli;
-mod compat;
 #[cfg(feature = "cli")]
 mod registry;
 
@@ -71,10 +70,5 @@ pub use api::{
     decode_response, encode_request, encode_request_with_warnings, encode_response, encode_response_with_warnings,
     minimal_request, minimal_response,
 };
-#[doc(hidden)]
-pub use compat::*;
 #[doc(inline)]
 pub use kafkascope_base::time::Time;
-#[cfg(feature = "cli")]
-#[doc(hidden)]
-pub use kafkascope_proxy::fuzzing;

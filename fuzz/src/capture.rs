@@ -2,16 +2,15 @@
 
 use std::io::{self, Cursor};
 
-use kafkascope::capture::{CaptureReader, Captures, Reread};
-use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
-use kafkascope::output::list::{ListOptions, ListWriter};
-use kafkascope::output::ndjson::NdjsonWriter;
-use kafkascope::output::summary::Summarizer;
-use kafkascope::output::tree_text::heading;
-use kafkascope::output::zone::Zone;
-use kafkascope::protocol::Catalog;
+use kafkascope_formats::list::{ListOptions, ListWriter};
+use kafkascope_formats::ndjson::NdjsonWriter;
+use kafkascope_formats::tree_text::heading;
 use kafkascope_live::OwnLogin;
-use kafkascope_traffic::capture::PipeFilter;
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::summary::Summarizer;
+use kafkascope_query::zone::Zone;
+use kafkascope_traffic::capture::{CaptureReader, Captures, PipeFilter, Reread};
+use kafkascope_traffic::conversation::{Message, MessageReader, MessageSink, Options};
 
 use super::frame::{Way, check};
 use super::{check_json, check_text};
@@ -122,7 +121,7 @@ impl<'p> MessageSink<'p> for Printer<'p> {
 
 /// A DNS message gives a name that is safe to print, or nothing.
 pub fn dns(data: &[u8]) {
-    use kafkascope::capture::NoticeKind;
+    use kafkascope_traffic::capture::NoticeKind;
     if let Some(NoticeKind::Lookup { name, .. }) = NoticeKind::of_dns([[10, 0, 0, 1].into(); 2], data) {
         assert!(name.len() <= 255 && name.bytes().all(|byte| byte.is_ascii_graphic()), "{name:?}");
     }

@@ -1,10 +1,10 @@
 //! Reads the input as JSON, and encodes its messages.
 
-use kafkascope::dissect::{NullVisitor, dissect, fit_request, fit_response};
-use kafkascope::protocol::Side;
 use kafkascope_formats::encoded_capture::EncodedCapture;
 use kafkascope_formats::json_input::JsonInput;
+use kafkascope_protocol::dissect::{NullVisitor, dissect, fit_request, fit_response};
 use kafkascope_protocol::encode::EncodedMessage;
+use kafkascope_protocol::protocol::Side;
 
 /// The input is that of `kafkascope encode`.
 pub fn run(data: &[u8]) {

@@ -1,19 +1,17 @@
 //! Decodes the input as a request, response or payload. The first bytes select API and version.
 
-use kafkascope::dissect::{BatchInfo, Carrier, validate};
-use kafkascope::dissect::{
-    DecodeContext, DecodeOptions, DecodeOutcome, Fault, FaultKind, MessageLayout, NodeKind, NullVisitor, Part, Tree,
-    Visitor, dissect,
+use kafkascope_formats::ndjson;
+use kafkascope_formats::tree_json::write_subtree;
+use kafkascope_protocol::dissect::{
+    BatchInfo, Carrier, DecodeContext, DecodeOptions, DecodeOutcome, Fault, FaultKind, KnownSecrets, MessageLayout,
+    NodeKind, NullVisitor, Part, Tree, Visitor, dissect, dissect_payload, dissect_records, embedded_passwords,
+    fit_request, fit_response, short_name, validate,
 };
-use kafkascope::dissect::{dissect_payload, dissect_records, fit_request, fit_response, short_name};
-use kafkascope::encode::{self, Collector};
-use kafkascope::output::json::{JsonWriter, close_bracket};
-use kafkascope::output::ndjson;
-use kafkascope::output::tree_formatter::TreeFormatter;
-use kafkascope::output::tree_json::write_subtree;
-use kafkascope::output::tree_text::{TreeOptions, write_tree};
-use kafkascope::protocol::{Catalog, Plan, Side};
-use kafkascope_protocol::dissect::{KnownSecrets, embedded_passwords};
+use kafkascope_protocol::encode::{self, Collector};
+use kafkascope_protocol::protocol::{Catalog, Plan, Side};
+use kafkascope_render::json::{JsonWriter, close_bracket};
+use kafkascope_render::tree_formatter::TreeFormatter;
+use kafkascope_render::tree_text::{TreeOptions, write_tree};
 
 use super::{check_json, check_text, route};
 
@@ -44,7 +42,7 @@ pub fn run(data: &[u8]) {
     let apis = catalog.apis();
     // Include an unknown API and two unknown versions.
     let api = apis.get(usize::from(message) % (apis.len() + 1));
-    let key = api.map_or(kafkascope::protocol::ApiKey(i16::MAX), |api| api.key);
+    let key = api.map_or(kafkascope_protocol::protocol::ApiKey(i16::MAX), |api| api.key);
     let (side, sized) = (if flags & 1 == 0 { Side::Request } else { Side::Response }, flags & 2 == 0);
     let versions = catalog.api_versions(key, side);
     let version = i16::from(version) % (versions.last.max(0) + 3);
@@ -104,7 +102,7 @@ fn known(choice: u8) -> DecodeContext {
         mechanism: short_name(mechanisms[usize::from(choice) % mechanisms.len()].as_bytes()),
         protocol_type: short_name(b"consumer"),
         protocol_name: short_name(b"range"),
-        enveloped_request: Some((kafkascope::protocol::ApiKey(i16::from(choice >> 2)), 1)),
+        enveloped_request: Some((kafkascope_protocol::protocol::ApiKey(i16::from(choice >> 2)), 1)),
         may_hold_secrets: choice & 1 != 0,
     }
 }

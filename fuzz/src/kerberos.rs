@@ -1,6 +1,6 @@
 //! Decodes the input as a token of the SASL mechanism GSSAPI.
 
-use kafkascope::dissect::{DecodeOptions, Tree, dissect_payload};
+use kafkascope_protocol::dissect::{DecodeOptions, Tree, dissect_payload};
 
 use super::frame::{self, Way};
 

@@ -21,8 +21,9 @@ pub mod value;
 
 use std::sync::OnceLock;
 
-use kafkascope::dissect::{DecodeOptions, Decoders, is_unsafe};
-use kafkascope::protocol::Catalog;
+use kafkascope_base::text::is_unsafe;
+use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
+use kafkascope_protocol::protocol::Catalog;
 use serde_json::Value;
 
 /// A catalog of the embedded schemas, shared by all runs.

@@ -1,9 +1,10 @@
 //! Parses the input as pasted text or bytes and explains the result.
 
-use kafkascope::dissect::{Tree, dissect};
-use kafkascope::explain::{Finding, Hint, conversations, explain};
-use kafkascope::paste;
-use kafkascope::protocol::ApiKey;
+use kafkascope_paste::dumps::conversations;
+use kafkascope_paste::explain::{Finding, Hint, explain};
+use kafkascope_paste::notation;
+use kafkascope_protocol::dissect::{Tree, dissect};
+use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_traffic::decisions::DecisionLog;
 
 use super::check_text;
@@ -15,10 +16,10 @@ const MAX_EXPLAINED: usize = 4096;
 /// The input is the pasted text.
 pub fn run(data: &[u8]) {
     traffic(data);
-    if let Err(error) = paste::parse_log(data) {
+    if let Err(error) = notation::parse_log(data) {
         check_text(&error.to_string());
     }
-    let pasted = match paste::parse(data) {
+    let pasted = match notation::parse(data) {
         Ok(pasted) => pasted,
         Err(error) => return check_text(&error.to_string()),
     };
@@ -64,7 +65,7 @@ pub fn run(data: &[u8]) {
 
 /// Reads the input as a dump of packets or streams.
 fn traffic(data: &[u8]) {
-    let traffic = match paste::parse_traffic(data) {
+    let traffic = match notation::parse_traffic(data) {
         Ok(traffic) => traffic,
         Err(error) => return check_text(&error.to_string()),
     };

@@ -1,8 +1,8 @@
 //! Reads the input as a file of a client, as certificates, as a response that the proxy rewrites, or as a broker's SCRAM tokens.
 #![expect(deprecated, reason = "the product uses the provider ring")]
 
-use kafkascope::fuzzing::{log_in, read_properties, read_store, rewrite, rewrite_arguments, verify};
-use kafkascope::protocol::ApiKey;
+use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_proxy::fuzzing::{log_in, read_properties, read_store, rewrite, rewrite_arguments, verify};
 use rustls::crypto::ring::default_provider;
 use rustls::pki_types::{AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm};
 

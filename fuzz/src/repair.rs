@@ -1,8 +1,8 @@
 //! Searches for the mistake in a request or response.
 
-use kafkascope::dissect::{DecodeOptions, MessageLayout, NullVisitor, Tree, dissect};
-use kafkascope::protocol::Side;
-use kafkascope::repair::Repairer;
+use kafkascope_protocol::dissect::{DecodeOptions, MessageLayout, NullVisitor, Tree, dissect};
+use kafkascope_protocol::protocol::Side;
+use kafkascope_protocol::repair::Repairer;
 
 use super::check_text;
 

@@ -1,7 +1,7 @@
 //! Compares the shortcut from one selected field to the next with the decoder.
 
-use kafkascope::dissect::{DecodeOptions, Fault, Member, MessageLayout, Part, Span, Visitor, dissect};
-use kafkascope::protocol::{Catalog, Plan, Side};
+use kafkascope_protocol::dissect::{DecodeOptions, Fault, Member, MessageLayout, Part, Span, Visitor, dissect};
+use kafkascope_protocol::protocol::{Catalog, Plan, Side};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, ScopeId, Selection, Selector};
 
 /// Selects the error codes, and the fields for which `choose` returns true.

@@ -1,7 +1,7 @@
 //! Adds the input as a schema file and uses it.
 
-use kafkascope::encode;
-use kafkascope::protocol::{Catalog, SchemaKind, Side};
+use kafkascope_protocol::encode;
+use kafkascope_protocol::protocol::{Catalog, SchemaKind, Side};
 
 use super::check_text;
 use super::frame::{Way, check};
@@ -42,11 +42,11 @@ fn check_version(catalog: &Catalog, name: &str, version: i16) {
             return;
         }
     };
-    let Some(key) = plan.api_key.map(kafkascope::protocol::ApiKey) else { return };
+    let Some(key) = plan.api_key.map(kafkascope_protocol::protocol::ApiKey) else { return };
     let Some(frame) = encode::minimal_frame(catalog, key, side, version) else { return };
     let fit = match side {
-        Side::Request => kafkascope::dissect::fit_request(catalog, key, version, &frame, true, 0),
-        Side::Response => kafkascope::dissect::fit_response(catalog, key, version, &frame, true, 0),
+        Side::Request => kafkascope_protocol::dissect::fit_request(catalog, key, version, &frame, true, 0),
+        Side::Response => kafkascope_protocol::dissect::fit_response(catalog, key, version, &frame, true, 0),
     };
     check(catalog, &Way::Message(fit.layout), &frame);
 }

@@ -4,8 +4,11 @@
 use std::collections::HashMap;
 use std::net::SocketAddr;
 
-use kafkascope::capture::{Location, Segment, Time};
-use kafkascope::stream::{Connection, ConnectionId, Direction, End, Gap, Limits, Origin, Reassembler, StreamSink};
+use kafkascope_base::time::Time;
+use kafkascope_traffic::capture::{Location, Segment};
+use kafkascope_traffic::stream::{
+    Connection, ConnectionId, Direction, End, Gap, Limits, Origin, Reassembler, StreamSink,
+};
 
 /// Bytes of input per segment: flags, sequence number, length, acknowledgment, truncation, elapsed time.
 const STEP: usize = 8;

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use kafkascope::dissect::{DecodeOptions, Decoders, MessageLayout};
-use kafkascope::encode::{Record, RecordBatch};
-use kafkascope::protocol::Side;
 use kafkascope_base::json_syntax::is_json;
+use kafkascope_protocol::dissect::{DecodeOptions, Decoders, MessageLayout};
+use kafkascope_protocol::encode::{Record, RecordBatch};
+use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::record_schemas::registry::{
     LookupError, Payload, Reference, Registered, Registry, SchemaId, SchemaType,
 };

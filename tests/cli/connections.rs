@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use kafkascope_testing::project_path;
 use serde_json::{Value, json};

@@ -1,6 +1,6 @@
 //! Every output tells a message that a peer has cut off from one that the capture lacks.
 
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use serde_json::json;
 

@@ -1,7 +1,7 @@
 //! `--decode`: keys and values in formats chosen by the user, also for topics that are identified by id.
 
-use kafkascope::encode::{self, Datum, Header, Record, RecordBatch};
-use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::encode::{self, Datum, Header, Record, RecordBatch};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_testing::capture::pcapng;
 use serde_json::{Value, json};
 

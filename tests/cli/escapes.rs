@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use assert_cmd::Command;
-use kafkascope::encode::{self, Datum, Header, Instance, RecordBatch};
-use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::encode::{self, Datum, Header, Instance, RecordBatch};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_testing::capture::pcapng;
 
 /// Characters that must be escaped: sequences that clear the screen and set the title, bell, cursor movement, C1
@@ -20,7 +20,7 @@ fn text(content: &str) -> Datum {
     Datum::text(content)
 }
 
-fn set(instance: &mut Instance, plan: &kafkascope::protocol::Plan, path: &str, datum: Datum) {
+fn set(instance: &mut Instance, plan: &kafkascope_protocol::protocol::Plan, path: &str, datum: Datum) {
     *instance.at_mut(plan, path).unwrap_or_else(|| panic!("{} has no {path}", plan.name)) = datum;
 }
 
@@ -54,7 +54,7 @@ fn conversation(catalog: &Catalog) -> Vec<(Side, Vec<u8>)> {
     let evil = || text(HOSTILE);
     let broken = || Datum::String(Some(BROKEN.to_vec()));
     let mut batch = RecordBatch::default();
-    batch.records.push(kafkascope::encode::Record {
+    batch.records.push(kafkascope_protocol::encode::Record {
         key: Some(HOSTILE.as_bytes().to_vec()),
         value: Some(BROKEN.to_vec()),
         headers: vec![(HOSTILE.as_bytes().to_vec(), Some(HOSTILE.as_bytes().to_vec()))],

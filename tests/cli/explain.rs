@@ -4,10 +4,10 @@ use std::fmt::{self, Write};
 use std::sync::LazyLock;
 
 use assert_cmd::Command;
-use kafkascope::dissect::{DecodeOptions, Tree, dissect_payload};
-use kafkascope::explain::{Finding, Hint, HintError, explain};
-use kafkascope::output::json::{JsonWriter, close_bracket};
-use kafkascope::protocol::Catalog;
+use kafkascope_paste::explain::{Finding, Hint, HintError, explain};
+use kafkascope_protocol::dissect::{DecodeOptions, Tree, dissect_payload};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_render::json::{JsonWriter, close_bracket};
 use kafkascope_testing::{data, hex as bytes};
 use serde_json::Value;
 

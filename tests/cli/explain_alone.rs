@@ -4,9 +4,9 @@ mod rates;
 
 use std::collections::BTreeMap;
 
-use kafkascope::explain::{Explained, Finding, Hint, explain};
-use kafkascope::protocol::ApiKey;
 use kafkascope::{Capture, Message, encode_response};
+use kafkascope_paste::explain::{Explained, Finding, Hint, explain};
+use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_testing::{capture_path, catalog, hex};
 use serde_json::{Value, json};
 

@@ -1,8 +1,8 @@
 //! Bytes as people have them: torn, cut, annotated, or without their start.
 
-use kafkascope::explain::{Finding, Hint, explain};
-use kafkascope::paste::read_log;
-use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope_paste::explain::{Finding, Hint, explain};
+use kafkascope_paste::notation::read_log;
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_testing::capture::Capture;
 use kafkascope_testing::{data, hex};
 use serde_json::Value;

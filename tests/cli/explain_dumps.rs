@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use kafkascope::capture::CaptureReader;
 use kafkascope_testing::project_path;
+use kafkascope_traffic::capture::CaptureReader;
 use serde_json::{Value, json};
 
 /// Returns standard output, standard error and the exit code.

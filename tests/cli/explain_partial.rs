@@ -1,9 +1,9 @@
 //! `kafkascope explain` with input that is cut, comes in pieces, or is only read in part.
 
 use assert_cmd::Command;
-use kafkascope::explain::{Hint, explain};
-use kafkascope::paste::{read_log, read_traffic};
-use kafkascope::protocol::{ApiKey, Catalog};
+use kafkascope_paste::explain::{Hint, explain};
+use kafkascope_paste::notation::{read_log, read_traffic};
+use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_testing::hex;
 
 /// A Metadata v1 request without a client id, and its response.

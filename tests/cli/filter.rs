@@ -1,7 +1,7 @@
 //! `--filter`, `--from` and `--to`: times, secrets, Wireshark's fields, errors and notes. `selection` has what is selected.
 
-use kafkascope::protocol::Side;
 use kafkascope::{encode_request, encode_response};
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::pcapng;
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use serde_json::json;
 use tempfile::NamedTempFile;

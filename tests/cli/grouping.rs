@@ -6,7 +6,7 @@ mod lag;
 use std::collections::BTreeMap;
 use std::io::Write;
 
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::pcapng;
 use serde_json::{Value, json};
 
@@ -151,7 +151,7 @@ fn produced(records: &[(&str, &str)]) -> tempfile::NamedTempFile {
         &gzip.finish().unwrap(),
     ]);
     let mut batch = [&[0; 8], &*rest].concat();
-    kafkascope::dissect::BatchInfo::repair_checksum(&mut batch);
+    kafkascope_protocol::dissect::BatchInfo::repair_checksum(&mut batch);
     let head = b"\0\0\0\x03\0\0\0\x01\0\x01p\xff\xff\0\0\0\0\x03\xe8\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0";
     let mut file = tempfile::NamedTempFile::new().unwrap();
     file.write_all(&pcapng(&[(Side::Request, frame(&[head, &frame(&[&batch])]))], &[])).unwrap();

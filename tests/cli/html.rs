@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use kafkascope_testing::{hex, project_path};
 use regex::Regex;

@@ -1,7 +1,7 @@
 //! The output doesn't depend on the number of threads.
 
-use kafkascope::encode::{Record, RecordBatch};
-use kafkascope::protocol::Side;
+use kafkascope_protocol::encode::{Record, RecordBatch};
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use kafkascope_testing::{hex, project_path, report};
 use serde_json::Value;

@@ -6,7 +6,7 @@ use std::fs;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::pcapng;
 use kafkascope_testing::leaks::Leaks;
 use serde_json::{Value, json};

@@ -3,17 +3,16 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use kafkascope::output::colors::Colors;
-use kafkascope::output::hex_dump::{legend, write_annotated_hex, write_hex};
-use kafkascope::output::reference_page::{
-    BatchPage, MessageExample, PageOptions, ReferencePage, SampleValues, write_batch_page, write_page,
+use kafkascope_formats::colors::Colors;
+use kafkascope_formats::hex_dump::{legend, write_annotated_hex, write_hex};
+use kafkascope_pages::reference_page::{
+    BatchPage, MessageExample, PageOptions, ReferencePage, SampleValues, write_page,
 };
-use kafkascope::output::regions::{Region, RegionRun};
-use kafkascope::output::schema_text::write_schema;
-use kafkascope::output::tree_formatter::TreeFormatter;
-use kafkascope::output::tree_text::{NOTE_WIDTH, TreeOptions, write_line, write_tree};
-use kafkascope::protocol::{Catalog, Field, Side, parse_schema};
-use kafkascope_render::tree_text::TreeWriter;
+use kafkascope_protocol::protocol::{Catalog, Field, Side, parse_schema};
+use kafkascope_render::regions::{Region, RegionRun};
+use kafkascope_render::schema_text::write_schema;
+use kafkascope_render::tree_formatter::TreeFormatter;
+use kafkascope_render::tree_text::{TreeOptions, TreeWriter, write_tree};
 use kafkascope_testing::project_path;
 use regex::Regex;
 use serde_json::Value;
@@ -197,27 +196,6 @@ fn record_batches_are_regions() {
     assert!(page.message(Side::Request).unwrap().regions.iter().all(|run| run.region != Region::RecordBatch));
     assert!(page.intro.contains("Records have length 0"));
     assert!(page.intro.contains("Version 2 doesn't use the flexible encoding"));
-}
-
-/// Other programs call these functions, although ours doesn't.
-#[test]
-fn single_lines_and_batches_can_be_written() {
-    let catalog = Catalog::builtin();
-    let page = BatchPage::new(&catalog, SampleValues::Minimal).unwrap();
-    let (mut text, tree) = (String::new(), TreeOptions::default());
-    write_batch_page(&mut text, &catalog, &page, PageOptions { side: None, colors: PLAIN, width: 100, tree });
-    assert!(text.contains("70 bytes") && text.contains("+-- magic int8 = 2 [0x0010, 1B]"), "{text}");
-
-    let (tree, frame) = (&page.batch.tree, &page.batch.frame);
-    let formatter =
-        TreeFormatter { catalog: &catalog, tree, frame, title: ("", ""), sample: false, topics: None, is_brief: false };
-    let longest = (0..tree.nodes().len()).max_by_key(|node| formatter.line(*node).note.len()).unwrap();
-    let note = formatter.line(longest).note;
-    for (verbose, end) in [(true, note.clone()), (false, format!("{}...", &note[..NOTE_WIDTH]))] {
-        let mut line = String::new();
-        write_line(&mut line, &formatter, longest, TreeOptions { verbose, width: None });
-        assert!(line.ends_with(&format!("B] {end}")), "{line}");
-    }
 }
 
 #[test]

@@ -7,12 +7,12 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use kafkascope::capture::CaptureReader;
-use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
-use kafkascope::output::list::{ListOptions, ListWriter};
-use kafkascope::protocol::{Catalog, Side};
+use kafkascope_formats::list::{ListOptions, ListWriter};
+use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_testing::capture::Capture;
 use kafkascope_testing::encapsulation::block;
+use kafkascope_traffic::capture::CaptureReader;
+use kafkascope_traffic::conversation::{Message, MessageReader, MessageSink, Options};
 use tempfile::TempDir;
 use unicode_width::UnicodeWidthStr;
 

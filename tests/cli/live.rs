@@ -17,11 +17,11 @@ use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use kafkascope::capture::live::DEFAULT_FILTER;
-use kafkascope::capture::{CaptureReader, segment};
+use kafkascope_live::DEFAULT_FILTER;
 use kafkascope_testing::encapsulation::{LINKS, ip_packets, pcap};
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{project_path, read};
+use kafkascope_traffic::capture::{CaptureReader, segment};
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::thread;
 
-use kafkascope::capture::live::EXIT_NAMESPACE;
+use kafkascope_live::EXIT_NAMESPACE;
 use tempfile::TempDir;
 
 use crate::live::{Running, Turn, can_capture, installed, reference, replay, script, wait_until};

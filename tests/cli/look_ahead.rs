@@ -2,7 +2,7 @@
 
 use std::process::{Command, Output};
 
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;

@@ -9,8 +9,8 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use assert_cmd::cargo::cargo_bin;
-use kafkascope::encode::Record;
-use kafkascope::protocol::Side;
+use kafkascope_protocol::encode::Record;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use kafkascope_testing::report;
 

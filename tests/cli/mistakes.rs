@@ -2,11 +2,11 @@
 
 use std::sync::atomic::AtomicBool;
 
-use kafkascope::capture::{Captures, Reread};
-use kafkascope::conversation::Options;
-use kafkascope::index::{Indexer, MessageBuffer, MessageIndex};
-use kafkascope::protocol::{Catalog, Side};
+use kafkascope_index::{Indexer, MessageBuffer, MessageIndex};
+use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_testing::capture::Capture;
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::Options;
 use serde_json::{Value, json};
 
 use crate::{frame, kafkascope};
@@ -231,7 +231,7 @@ fn the_search_for_repairs_has_a_budget_for_the_whole_run() {
         // Heartbeat v0, with an int32 as the length of its member id.
         let body = [b"\0\x01g", &generation.to_be_bytes()[..], b"\0\0\0\x06member"].concat();
         let request = crate::frame(&[b"\0\x0c\0\0\0\0\0\x01\0\x01c", &body]);
-        capture.push(kafkascope::protocol::Side::Request, &request, &[]);
+        capture.push(kafkascope_protocol::protocol::Side::Request, &request, &[]);
         capture.reconnect();
     }
     std::fs::write(&path, &capture.bytes).unwrap();

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use clap::ValueEnum;
-use kafkascope::protocol::Side;
 use kafkascope_formats::tables::Table;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_query::filter::{FIELDS, Source, quote};
 use serde_json::{Value, json};
 

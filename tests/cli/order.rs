@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
 
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use kafkascope_testing::project_path;
 use serde_json::Value;

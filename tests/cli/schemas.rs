@@ -4,10 +4,12 @@ use std::fs;
 use std::process::Command;
 
 use crate::{stderr_of_usage_error, stdout};
-use kafkascope::protocol::diff::{
+use kafkascope_protocol::protocol::diff::{
     Change, Comparison, Compatibility, DescriptionChange, MessageChange, WireRange, compare, compare_versions,
 };
-use kafkascope::protocol::{Catalog, Primitive, Schema, SchemaKind, Side, TypeName, VersionRange, parse_schema};
+use kafkascope_protocol::protocol::{
+    Catalog, Primitive, Schema, SchemaKind, Side, TypeName, VersionRange, parse_schema,
+};
 
 fn error_of(text: &str) -> String {
     parse_schema("draft.json", text).unwrap_err().to_string()

@@ -3,7 +3,7 @@
 use std::fs;
 
 use fastrand::Rng;
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;

@@ -10,11 +10,11 @@ use std::process::Output;
 use std::time::Duration;
 
 use clap::{Arg, Command};
-use kafkascope::dissect::{DecodeOptions, Tree, dissect, dissect_payload};
-use kafkascope::explain::{Finding, Hint, explain};
-use kafkascope::output::ndjson::{PastedMessage, write_pasted};
-use kafkascope::protocol::{Catalog, Side};
-use kafkascope::repair::Repairer;
+use kafkascope_formats::ndjson::{PastedMessage, write_pasted};
+use kafkascope_paste::explain::{Finding, Hint, explain};
+use kafkascope_protocol::dissect::{DecodeOptions, Tree, dissect, dissect_payload};
+use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_protocol::repair::Repairer;
 use kafkascope_query::filter::FIELDS;
 use kafkascope_testing::capture::pcapng;
 use kafkascope_testing::twins::{self, echoes, requests, responses};

@@ -53,7 +53,8 @@ impl Traffic {
     fn index(&self) -> MessageIndex<'static> {
         let index = MessageIndex::new(catalog());
         let captures = Captures::open([Path::new(&self.path)], Reread::Yes).unwrap();
-        Indexer::new(&index, captures, kafkascope::conversation::Options::default()).run(&AtomicBool::new(false));
+        Indexer::new(&index, captures, kafkascope_traffic::conversation::Options::default())
+            .run(&AtomicBool::new(false));
         index
     }
 

@@ -9,9 +9,9 @@ use std::fs;
 use std::io::{Read, Write};
 use std::path::Path;
 
-use kafkascope::encode::{Record, RecordBatch};
 use kafkascope::encode_request;
-use kafkascope::protocol::Side;
+use kafkascope_protocol::encode::{Record, RecordBatch};
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use kafkascope_testing::project_path;
 use serde_json::json;

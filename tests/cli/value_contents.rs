@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use kafkascope::encode::{self, Datum, Header, Record, RecordBatch};
-use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::encode::{self, Datum, Header, Record, RecordBatch};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_testing::capture::pcapng;
 use kafkascope_testing::variants;
 use serde_json::{Value, json};

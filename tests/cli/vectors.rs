@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use kafkascope::protocol::{ApiKey, Plan, Side, Struct, Type};
+use kafkascope_protocol::protocol::{ApiKey, Plan, Side, Struct, Type};
 use kafkascope_testing::{catalog, hex};
 use serde_json::{Value, json};
 use tempfile::TempDir;

@@ -3,15 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicBool;
 
-use kafkascope::capture::{Captures, Reread};
-use kafkascope::conversation::Options;
-use kafkascope::dissect::{DecodeOptions, FaultKind, MessageLayout, NodeKind, Scope, Span, Tree, dissect};
-use kafkascope::index::{Indexer, MessageBuffer, MessageIndex};
-use kafkascope::protocol::{Catalog, Side};
-use kafkascope::repair::{Reception, Repairer};
-use kafkascope_protocol::dissect::Verdict;
+use kafkascope_index::{Indexer, MessageBuffer, MessageIndex};
+use kafkascope_protocol::dissect::{
+    DecodeOptions, FaultKind, MessageLayout, NodeKind, Scope, Span, Tree, Verdict, dissect,
+};
+use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_protocol::repair::{Reception, Repairer};
 use kafkascope_testing::capture::{Capture, pcapng};
 use kafkascope_testing::{capture_path, project_path, report};
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::Options;
 use serde_json::{Value, json};
 
 use crate::{encoded, frame, json_lines, kafkascope};

@@ -8,9 +8,10 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
-use kafkascope::capture::{LinkType, Time};
-use kafkascope::output::pcapng::{self, GeneratedTcp, Resolution};
-use kafkascope::protocol::Side;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::Side;
+use kafkascope_traffic::capture::LinkType;
+use kafkascope_traffic::pcapng::{self, GeneratedTcp, Resolution};
 use tempfile::TempDir;
 
 use crate::frame;

@@ -1,6 +1,6 @@
 //! Which request a response answers, and what a client has waited for.
 
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use serde_json::Value;
 
 use crate::stacks::{ACK, BROKER, CLIENT, FIN, Wire};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use kafkascope_testing::{project_path, read};
 use serde_json::{Value, json};

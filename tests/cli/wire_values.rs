@@ -1,6 +1,6 @@
 //! Values from the wire that are out of range, misread or easy to mistake for names.
 
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use serde_json::{Value, json};
 

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use kafkascope::dissect::display_text;
+use kafkascope_base::text::display_text;
 use kafkascope_testing::{hex, project_path, thoroughness};
 use libtest_mimic::Trial;
 use serde_json::Value;

@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{LazyLock, Mutex};
 
-use kafkascope::conversation::Message;
-use kafkascope::dissect::{
+use kafkascope_formats::ndjson::NdjsonWriter;
+use kafkascope_index::MessageBuffer;
+use kafkascope_protocol::dissect::{
     BatchInfo, Codec, DecodeOptions, Member, MessageLayout, Part, Span, Value, Visitor, dissect, inflate,
 };
-use kafkascope::encode::message_from_json;
-use kafkascope::index::MessageBuffer;
-use kafkascope::output::ndjson::NdjsonWriter;
-use kafkascope::protocol::Catalog;
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_render::json_import::message_from_json;
 use kafkascope_testing::report;
+use kafkascope_traffic::conversation::Message;
 use serde_json::Value as Json;
 
 use crate::indexing::{Input, build_index};

@@ -6,13 +6,13 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::LazyLock;
 
-use kafkascope::capture::{Captures, Reread};
-use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
-use kafkascope::protocol::Catalog;
-use kafkascope::stream::KeyLog;
 use kafkascope_protocol::dissect::{BrokerIdentity, Topic, TopicNames};
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::project_path;
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::{Message, MessageReader, MessageSink, Options};
 use kafkascope_traffic::reading::{PacketSink, Reading, Step};
+use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::looking_ahead;
 use libtest_mimic::Trial;
 

@@ -5,17 +5,17 @@ use std::io::Cursor;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 
-use kafkascope::capture::{Captures, Reread, Spool};
-use kafkascope::conversation::{AnsweredRequest, Envelope, Message, MessageReader, MessageSink, Options};
-use kafkascope::dissect::{DecodeOptions, NullVisitor, TopicNames, dissect};
-use kafkascope::index::{Indexer, MessageBuffer, MessageIndex};
-use kafkascope::output::list::{ListOptions, ListWriter};
-use kafkascope::output::ndjson::NdjsonWriter;
-use kafkascope::protocol::Catalog;
-use kafkascope::stream::KeyLog;
+use kafkascope_formats::list::{ListOptions, ListWriter};
+use kafkascope_formats::ndjson::NdjsonWriter;
+use kafkascope_index::{Indexer, MessageBuffer, MessageIndex};
+use kafkascope_protocol::dissect::{DecodeOptions, NullVisitor, TopicNames, dissect};
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::key_log;
-use kafkascope_traffic::conversation::Chunk;
-use kafkascope_traffic::stream::TcpNumbers;
+use kafkascope_traffic::capture::{Captures, Reread, Spool};
+use kafkascope_traffic::conversation::{
+    AnsweredRequest, Chunk, Envelope, Message, MessageReader, MessageSink, Options,
+};
+use kafkascope_traffic::stream::{KeyLog, TcpNumbers};
 
 /// The path of one of the project's captures.
 /// Captures as passed to a command.

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::OnceLock;
 
-use kafkascope::protocol::Catalog;
+use kafkascope_protocol::protocol::Catalog;
 
 use crate::indexing::{self, Input};
 use crate::{locations, roundtrip, targets};

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use kafkascope::capture::{CaptureReader, Source, Spool};
-use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
-use kafkascope::protocol::Catalog;
-use kafkascope::stream::KeyLog;
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::key_log;
+use kafkascope_traffic::capture::{CaptureReader, Source, Spool};
+use kafkascope_traffic::conversation::{Message, MessageReader, MessageSink, Options};
+use kafkascope_traffic::stream::KeyLog;
 
 /// Source number of reassembled datagrams.
 const DATAGRAMS: u16 = 1;

@@ -6,11 +6,11 @@ use std::collections::{HashMap, HashSet};
 use std::io::Cursor;
 use std::path::Path;
 
-use kafkascope::capture::{Captures, Reread};
-use kafkascope::conversation::{Message, MessageKind, MessageReader, MessageSink, Options};
-use kafkascope::dissect::{Marks, NullVisitor, dissect};
-use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::dissect::{Marks, NullVisitor, dissect};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_testing::{key_log, report};
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::{Message, MessageKind, MessageReader, MessageSink, Options};
 
 /// The latest start, and the number of packets that are read at all.
 const LAST_START: u64 = 400;

@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use kafkascope::capture::{Captures, Reread};
-use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
-use kafkascope::dissect::{DecodeOptions, Member, Nesting, NodeKind, Scope, Tree, Value, Visitor, dissect};
-use kafkascope::protocol::{ApiKey, Catalog, Side};
 use kafkascope_base::bounded::Names;
 use kafkascope_models::observation::{Batch, Field, Needs, ObservationReader, Row, key_hash};
+use kafkascope_protocol::dissect::{DecodeOptions, Member, Nesting, NodeKind, Scope, Tree, Value, Visitor, dissect};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::{Message, MessageReader, MessageSink, Options};
 
 pub(crate) fn check(path: &Path) {
     let catalog = &Catalog::builtin();

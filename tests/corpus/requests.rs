@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kafkascope::capture::{Captures, Reread, Segments};
 use kafkascope_testing::compare::{Extent, difference, renamed};
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{is_header_only, port};
+use kafkascope_traffic::capture::{Captures, Reread, Segments};
 
 use crate::Capture;
 

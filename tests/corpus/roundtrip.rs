@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use kafkascope::protocol::Catalog;
+use kafkascope_protocol::protocol::Catalog;
 use serde_json::Value;
 
 use super::indexing::{Input, build_index};

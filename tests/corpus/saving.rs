@@ -2,11 +2,11 @@
 
 use std::collections::HashMap;
 
-use kafkascope::dissect::DecodeOptions;
-use kafkascope::index::{MessageBuffer, MessageIndex};
-use kafkascope::output::ndjson::NdjsonWriter;
-use kafkascope::output::pcapng::PacketBuilder;
-use kafkascope::protocol::Catalog;
+use kafkascope_formats::ndjson::NdjsonWriter;
+use kafkascope_index::{MessageBuffer, MessageIndex};
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_traffic::pcapng::PacketBuilder;
 use serde_json::Value;
 
 /// Creates a capture of these messages.

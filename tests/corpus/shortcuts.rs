@@ -2,14 +2,14 @@
 
 use std::path::Path;
 
-use kafkascope::capture::{Captures, Reread};
-use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
-use kafkascope::dissect::{DecodeOptions, Fault, Interest, Member, Span, Value, Visitor, dissect};
-use kafkascope::output::json::JsonWriter;
-use kafkascope::output::ndjson::NdjsonWriter;
-use kafkascope::output::summary::Summarizer;
-use kafkascope::protocol::Catalog;
+use kafkascope_formats::ndjson::NdjsonWriter;
+use kafkascope_protocol::dissect::{DecodeOptions, Fault, Interest, Member, Span, Value, Visitor, dissect};
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::select::{PlanMap, Selection};
+use kafkascope_query::summary::Summarizer;
+use kafkascope_render::json::JsonWriter;
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::{Message, MessageReader, MessageSink, Options};
 
 use crate::resets::Consumers;
 use crate::targets::route;

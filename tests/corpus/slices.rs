@@ -5,14 +5,14 @@ use std::fmt::Write;
 use std::fs;
 use std::path::Path;
 
-use kafkascope::capture::{Captures, Reread};
-use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
-use kafkascope::dissect::{
+use kafkascope_protocol::dissect::{
     BatchInfo, Codec, DecodeOptions, Fault, Inflated, Member, Part, Scope, Span, Value, Visitor, dissect,
 };
-use kafkascope::protocol::Catalog;
-use kafkascope::stream::KeyLog;
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::key_log;
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::{Message, MessageReader, MessageSink, Options};
+use kafkascope_traffic::stream::KeyLog;
 
 use crate::run;
 

@@ -3,14 +3,14 @@
 
 use std::fs;
 
-use kafkascope::capture::{CaptureError, CaptureReader};
-use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
-use kafkascope::dissect::DecodeOptions;
-use kafkascope::output::ndjson::NdjsonWriter;
-use kafkascope::protocol::Catalog;
+use kafkascope_formats::ndjson::NdjsonWriter;
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::encapsulation::{block, pcap_records};
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{project_path, thoroughness};
+use kafkascope_traffic::capture::{CaptureError, CaptureReader};
+use kafkascope_traffic::conversation::{Message, MessageReader, MessageSink, Options};
 
 /// The messages in a file, as JSON, and the error that ended reading.
 struct Decoded {

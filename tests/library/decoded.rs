@@ -2,14 +2,14 @@
 
 use std::io::Cursor;
 
-use kafkascope::capture::{Captures, PacketCounters, Reread};
-use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
-use kafkascope::dissect::DecodeOptions;
-use kafkascope::output::ndjson::NdjsonWriter;
-use kafkascope::protocol::Catalog;
-use kafkascope::stream;
+use kafkascope_formats::ndjson::NdjsonWriter;
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::json::Json;
 use kafkascope_testing::lines;
+use kafkascope_traffic::capture::{Captures, PacketCounters, Reread};
+use kafkascope_traffic::conversation::{Message, MessageReader, MessageSink, Options};
+use kafkascope_traffic::stream;
 
 /// The contents of one or more captures.
 pub(crate) struct Decoded {

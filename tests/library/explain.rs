@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use kafkascope::dissect::{DecodeOptions, MessageLayout, dissect, dissect_payload};
-use kafkascope::explain::{Explained, Finding, Hint, explain};
-use kafkascope::output::json::JsonWriter;
-use kafkascope::protocol::{ApiKey, Catalog, Plan, Side};
+use kafkascope_paste::explain::{Explained, Finding, Hint, explain};
+use kafkascope_protocol::dissect::{DecodeOptions, MessageLayout, dissect, dissect_payload};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
+use kafkascope_render::json::JsonWriter;
 use kafkascope_testing::{data, hex, thoroughness};
 use serde_json::Value;
 

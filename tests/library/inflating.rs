@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use kafkascope::dissect::{Codec, inflate};
 use kafkascope_pipeline::Budget;
 use kafkascope_pipeline::pool::{Feeder, Pool};
+use kafkascope_protocol::dissect::{Codec, inflate};
 
 const JOBS: usize = 16;
 

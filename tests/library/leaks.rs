@@ -8,19 +8,20 @@ use std::io::Cursor;
 use std::path::{Path, PathBuf};
 
 use fastrand::Rng;
-use kafkascope::capture::{Captures, Reread};
-use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
-use kafkascope::dissect::{DecodeOptions, NodeKind, Tree, Value, dissect};
-use kafkascope::explain::{Finding, Hint, explain};
-use kafkascope::output::list::{ListOptions, ListWriter};
-use kafkascope::output::ndjson::{self, NdjsonWriter};
-use kafkascope::output::tree_formatter::{TreeFormatter, title};
-use kafkascope::output::tree_json::TreeJsonWriter;
-use kafkascope::output::tree_text::{TreeOptions, heading, write_tree};
-use kafkascope::output::zone::Zone;
-use kafkascope::protocol::Catalog;
+use kafkascope_formats::list::{ListOptions, ListWriter};
+use kafkascope_formats::ndjson::{self, NdjsonWriter};
+use kafkascope_formats::tree_json::TreeJsonWriter;
+use kafkascope_formats::tree_text::heading;
+use kafkascope_paste::explain::{Finding, Hint, explain};
+use kafkascope_protocol::dissect::{DecodeOptions, NodeKind, Tree, Value, dissect};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::zone::Zone;
+use kafkascope_render::tree_formatter::{TreeFormatter, title};
+use kafkascope_render::tree_text::{TreeOptions, write_tree};
 use kafkascope_testing::encapsulation::pcap_records;
 use kafkascope_testing::leaks::{LEAK, Leaks};
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::{Message, MessageReader, MessageSink, Options};
 
 /// Reads a capture, passes each message to a sink, and returns a part of the sink.
 fn read<'p, S: MessageSink<'p>, T: Default>(

@@ -6,11 +6,11 @@ use std::io::Cursor;
 use std::path::Path;
 
 use kafkascope::analysis::check_exchange;
-use kafkascope::protocol::Side;
 use kafkascope::{
     Capture, Message, decode_request, decode_response, encode_request, encode_request_with_warnings, encode_response,
     encode_response_with_warnings, minimal_request, minimal_response,
 };
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::{self, pcapng};
 use kafkascope_testing::{frame, read};
 use serde_json::{Value, json};

@@ -1,9 +1,9 @@
 //! Fields are found by the paths of the JSON, and give their bytes without a length.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use kafkascope::encode::{RandomOptions, random_frame};
-use kafkascope::protocol::{ApiKey, Side};
 use kafkascope::{Capture, Field, Message, RecordSchemas, Value, decode_request, decode_response, encode_request};
+use kafkascope_protocol::encode::{RandomOptions, random_frame};
+use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_testing::{catalog, random_trials, report, seeded};
 use serde_json::{Value as Json, json};
 

@@ -7,9 +7,9 @@ mod make_tour;
 use std::fs::{self, File};
 use std::path::PathBuf;
 
-use kafkascope::capture::CaptureReader;
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{export, lines, project_path};
+use kafkascope_traffic::capture::CaptureReader;
 
 fn captures() -> PathBuf {
     project_path("captures")

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
-use kafkascope::capture::live::{EXIT_FAILED, EXIT_NOT_PERMITTED};
-use kafkascope::capture::{LinkType, Time};
+use kafkascope_base::time::Time;
 use kafkascope_base::units::plural;
-use kafkascope_live::NO_LOOPBACK_COPIES;
+use kafkascope_live::{EXIT_FAILED, EXIT_NOT_PERMITTED, NO_LOOPBACK_COPIES};
+use kafkascope_traffic::capture::LinkType;
 use kafkascope_traffic::capture::drops::{counts_copies, without_loopback_copies};
 use kafkascope_traffic::pcapng::{self, Resolution, Statistics, WrittenInterface, WrittenPacket};
 use pcap::{Active, Capture, Error};

@@ -2,8 +2,8 @@
 
 use std::io::Write;
 
-use kafkascope::capture::live::{EXIT_FAILED, is_other_source};
 use kafkascope_base::table::{Align, Table};
+use kafkascope_live::{EXIT_FAILED, is_other_source};
 use pcap::{ConnectionStatus, Device};
 
 use crate::Failure;

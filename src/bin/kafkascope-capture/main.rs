@@ -2,7 +2,7 @@
 //!
 //! This is the only program of the project that needs privileges and links libpcap. It drops its privileges as soon
 //! as the interface is open, before it parses the filter or reads a packet. Exit codes are documented in
-//! [`kafkascope::capture::live`].
+//! [`kafkascope_live`].
 
 #[cfg(all(feature = "live", libpcap))]
 mod capture;
@@ -18,8 +18,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser;
-use kafkascope::capture::live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
 use kafkascope_base::quantity::duration;
+use kafkascope_live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
 
 /// Capture packets from an interface and write them to standard output as pcapng
 #[derive(Debug, Parser)]
@@ -111,7 +111,7 @@ fn run(options: &Options) -> Result<(), Failure> {
     {
         let _ = (pid, &options.program);
         let text = "only Linux has network namespaces".to_owned();
-        Err(Failure { exit: kafkascope::capture::live::EXIT_NAMESPACE, text })
+        Err(Failure { exit: kafkascope_live::EXIT_NAMESPACE, text })
     }
 }
 
@@ -131,5 +131,5 @@ fn use_libpcap(_: &Options, _: Identity) -> Result<(), Failure> {
     } else {
         "kafkascope-capture was built without the feature `live`; run: cargo build --release"
     };
-    Err(Failure { exit: kafkascope::capture::live::EXIT_UNAVAILABLE, text: text.to_owned() })
+    Err(Failure { exit: kafkascope_live::EXIT_UNAVAILABLE, text: text.to_owned() })
 }

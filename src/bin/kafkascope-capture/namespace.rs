@@ -10,7 +10,7 @@ use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
-use kafkascope::capture::live::EXIT_NAMESPACE;
+use kafkascope_live::EXIT_NAMESPACE;
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 use crate::{Failure, Identity, privileges};

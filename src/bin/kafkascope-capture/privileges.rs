@@ -4,7 +4,7 @@
 use rustix::thread::{self, CapabilitiesSecureBits, CapabilitySet, CapabilitySets};
 
 use crate::{Failure, Identity};
-use kafkascope::capture::live::EXIT_FAILED;
+use kafkascope_live::EXIT_FAILED;
 
 /// Drops all privileges permanently: root becomes the user who called `sudo`, or nobody, and capabilities are cleared.
 ///

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use kafkascope::encode::{self, Datum, Header, Record, RecordBatch};
-use kafkascope::protocol::{ApiKey, Side};
+use kafkascope_protocol::encode::{self, Datum, Header, Record, RecordBatch};
+use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_testing::capture::pcapng;
 use kafkascope_testing::{catalog, seeded};
 use tempfile::TempDir;

@@ -1,8 +1,8 @@
 //! A request with its response: the lines of `export --exchanges` and of Kafka's request log.
 
-use kafkascope::protocol::Catalog;
 use kafkascope_formats::encoded_capture::EncodedCapture;
 use kafkascope_formats::json_input::JsonInput;
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::{hex, variants};
 use serde_json::{Value, json};
 

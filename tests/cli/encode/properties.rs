@@ -1,9 +1,9 @@
 //! Properties of the encoder, on the messages that Apache Kafka's own classes wrote.
 
-use kafkascope::encode::message_from_json;
-use kafkascope::protocol::{ApiKey, Catalog, Side};
 use kafkascope_formats::ndjson::{PastedMessage, write_pasted};
 use kafkascope_protocol::dissect::{DecodeOptions, MessageLayout};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_render::json_import::message_from_json;
 use kafkascope_testing::{hex, oracle};
 use serde_json::{Value, json};
 

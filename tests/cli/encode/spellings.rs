@@ -1,6 +1,6 @@
 //! The ways in which people write a message.
 
-use kafkascope::protocol::Catalog;
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::hex;
 use serde_json::{Value, json};
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use kafkascope::dissect::{DecodeOptions, NullVisitor, Visitor, dissect};
-use kafkascope::explain::{Explained, Finding, Hint};
-use kafkascope::protocol::{ApiKey, Side};
 use kafkascope::{Capture, Message, Value};
+use kafkascope_paste::explain::{Explained, Finding, Hint};
+use kafkascope_protocol::dissect::{DecodeOptions, NullVisitor, Visitor, dissect};
+use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::repair::{Kind, Repairer};
 use kafkascope_testing::{capture_path, catalog, frame, thoroughness};
 

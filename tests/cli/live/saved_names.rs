@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use kafkascope::capture::live::Recorder;
+use kafkascope_live::Recorder;
 use kafkascope_protocol::dissect::uuid_of;
 use kafkascope_testing::{project_path, read};
 use serde_json::{Value, json};

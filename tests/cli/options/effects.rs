@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::pcapng;
 use kafkascope_testing::{project_path, read};
 

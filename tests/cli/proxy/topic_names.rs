@@ -387,7 +387,7 @@ fn a_recording_of_the_terminal_ui_has_the_names_from_its_start_and_typed_ones() 
     terminal.expect(&["has named"]);
 
     // The program is still running, so a crash would leave this.
-    let reader = kafkascope::capture::CaptureReader::new(fs::File::open(&saved).unwrap()).unwrap();
+    let reader = kafkascope_traffic::capture::CaptureReader::new(fs::File::open(&saved).unwrap()).unwrap();
     assert!(reader.comments().iter().any(|comment| comment.ends_with(" early")), "{:?}", reader.comments());
     let topics = |source: &str| stdout(&["stats", "--by", "topic", "--topics", source, PRODUCTION]);
     assert_eq!(topics(saved.to_str().unwrap()), topics(DESCRIBED));

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use kafkascope::protocol::Side;
 use kafkascope::{encode_request, encode_response};
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::pcapng;
 use kafkascope_testing::twins::{SECRETS, echoes};
 use serde_json::{Value, json};

@@ -1,7 +1,7 @@
 //! The blocks and options that pcapng has besides packets.
 
 use kafkascope::encode_request;
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use serde_json::json;
 

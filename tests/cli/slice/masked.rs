@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use kafkascope::encode::{Record, RecordBatch};
-use kafkascope::protocol::Side::{self, Request, Response};
+use kafkascope_protocol::encode::{Record, RecordBatch};
+use kafkascope_protocol::protocol::Side::{self, Request, Response};
 use kafkascope_testing::capture::{Capture, pcapng};
 use kafkascope_testing::encapsulation::pcap_records;
 use kafkascope_testing::{capture_path, read};

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use kafkascope::encode_request;
-use kafkascope::protocol::Side;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use kafkascope_testing::encapsulation::{LINKS, TUNNELS, fragments, ipv4, pcap, pcap_records};
 use kafkascope_testing::{capture_path, key_log, read};

@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::process::Command;
 
-use kafkascope::capture::CaptureReader;
+use kafkascope_traffic::capture::CaptureReader;
 
 use super::{Interface, LIVE};
 use crate::tui::Terminal;

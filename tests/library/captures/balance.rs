@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, HashSet};
 
 use fastrand::Rng;
-use kafkascope::capture::CaptureReader;
-use kafkascope::conversation::{Counters, Message, MessageReader, MessageSink, Options};
-use kafkascope::protocol::Catalog;
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::encapsulation::{ip_packets, pcap};
 use kafkascope_testing::{key_log, project_path, read, thoroughness};
+use kafkascope_traffic::capture::CaptureReader;
+use kafkascope_traffic::conversation::{Counters, Message, MessageReader, MessageSink, Options};
 
 use super::simulation::{Packet, offsets, slice, split};
 

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::process::Command;
 
 use jiff::Timestamp;
-use kafkascope::conversation::Options;
-use kafkascope::protocol::Catalog;
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::encapsulation::{ip_packets, pcapng_of_nanoseconds};
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{port, project_path, read, report};
+use kafkascope_traffic::conversation::Options;
 use tempfile::TempDir;
 
 use super::variants::{by_position, compare};

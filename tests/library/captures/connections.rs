@@ -2,12 +2,12 @@
 
 use std::io::Cursor;
 
-use kafkascope::capture::{Captures, Reread};
-use kafkascope::conversation::{
+use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_testing::{project_path, read};
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::{
     ConnectionEvent, ConnectionEventKind, Message, MessageReader, MessageSink, Options, TLS,
 };
-use kafkascope::protocol::{Catalog, Side};
-use kafkascope_testing::{project_path, read};
 
 #[derive(Default)]
 struct Events(Vec<ConnectionEvent>);

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 
-use kafkascope::capture::CaptureReader;
 use kafkascope_testing::compare::{Extent, difference};
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{export, is_header_only, port, project_path, read, report};
+use kafkascope_traffic::capture::CaptureReader;
 
 /// Client port, direction and correlation id, which are unique in these captures.
 type Key = (i64, String, Option<i64>);

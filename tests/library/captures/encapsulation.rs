@@ -1,14 +1,14 @@
 //! Messages don't depend on encapsulation: link layers, tunnels, fragments, file formats and compression.
 
-use kafkascope::capture::PacketCounters;
-use kafkascope::conversation::Options;
-use kafkascope::protocol::Catalog;
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::encapsulation::{
     Block, COMPRESSIONS, LINKS, TUNNELS, ethernet, fragments, ip_packets, ipv4, modified_pcap, pcap, pcap_of, pcapng,
     snoop, vlan,
 };
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{project_path, read};
+use kafkascope_traffic::capture::PacketCounters;
+use kafkascope_traffic::conversation::Options;
 
 /// Decodes an undamaged capture. Messages have no packet numbers.
 fn decode(catalog: &Catalog, capture: Vec<u8>) -> (Vec<Json>, PacketCounters) {

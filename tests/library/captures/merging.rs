@@ -2,11 +2,11 @@
 
 use std::sync::LazyLock;
 
-use kafkascope::conversation::Options;
-use kafkascope::protocol::Catalog;
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::encapsulation::{ip_packets, pcapng_of_nanoseconds};
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{project_path, read};
+use kafkascope_traffic::conversation::Options;
 
 use crate::decoded::Decoded;
 use crate::indexing::{Input, compare};

@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
-use kafkascope::conversation::Message;
-use kafkascope::index::MessageBuffer;
-use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope_index::MessageBuffer;
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_testing::project_path;
+use kafkascope_traffic::conversation::Message;
 
 use crate::indexing::{Input, build_index};
 

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use kafkascope::conversation::Options;
-use kafkascope::dissect::{DecodeOptions, dissect, fit_request, fit_response};
-use kafkascope::output::json::{JsonWriter, close_bracket};
-use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::dissect::{DecodeOptions, dissect, fit_request, fit_response};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_render::json::{JsonWriter, close_bracket};
 use kafkascope_testing::capture::pcapng;
 use kafkascope_testing::compare::{Extent, difference};
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{hex, oracle, report};
+use kafkascope_traffic::conversation::Options;
 
 use crate::decoded::decode;
 

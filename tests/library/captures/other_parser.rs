@@ -2,9 +2,9 @@
 
 use std::io::Cursor;
 
-use kafkascope::capture::{CaptureReader, Captures, Reread};
 use kafkascope_testing::encapsulation::{Block, ip_packets, modified_pcap, pcapng};
 use kafkascope_testing::{project_path, read};
+use kafkascope_traffic::capture::{CaptureReader, Captures, Reread};
 use pcap_parser::traits::PcapNGPacketBlock;
 use pcap_parser::{Block as NgBlock, NameRecordType, PcapBlockOwned, PcapError};
 

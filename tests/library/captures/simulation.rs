@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fastrand::Rng;
-use kafkascope::conversation::Options;
-use kafkascope::protocol::Catalog;
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::compare::{Extent, difference};
 use kafkascope_testing::encapsulation::{ip_packets, pcap};
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{is_header_only, key_log, port, project_path, read, report, thoroughness};
+use kafkascope_traffic::conversation::Options;
 
 /// A timestamp and an IP packet.
 pub(super) type Packet = ([u8; 8], Vec<u8>);

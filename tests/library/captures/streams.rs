@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 
-use kafkascope::capture::{CaptureReader, PacketCounters, Segments};
-use kafkascope::stream::{
-    Close, Connection, ConnectionId, Counters, Direction, End, Gap, GapCause, Origin, Reassembler, StreamSink,
-};
 use kafkascope_testing::encapsulation::{ip_packets, pcap};
 use kafkascope_testing::project_path;
+use kafkascope_traffic::capture::{CaptureReader, PacketCounters, Segments};
+use kafkascope_traffic::stream::{
+    Close, Connection, ConnectionId, Counters, Direction, End, Gap, GapCause, Origin, Reassembler, StreamSink,
+};
 
 use super::damaged::Lost;
 

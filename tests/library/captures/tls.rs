@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::io::Cursor;
 use std::path::PathBuf;
 
-use kafkascope::capture::{Captures, Reread};
-use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
-use kafkascope::protocol::{Catalog, Side};
-use kafkascope::stream::{KeyLog, TlsCounters};
+use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_testing::encapsulation::pcap_records;
 use kafkascope_testing::{key_log, project_path, report};
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::{Message, MessageReader, MessageSink, Options};
+use kafkascope_traffic::stream::{KeyLog, TlsCounters};
 
 /// A decrypted message.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,8 +1,8 @@
 //! Captures whose time goes backward: each response keeps its request, and each message can be read again.
 
 use fastrand::Rng;
-use kafkascope::index::Step;
-use kafkascope::protocol::{Catalog, Side};
+use kafkascope_index::Step;
+use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_testing::encapsulation::pcap_records;
 use kafkascope_testing::{capture_path, read, sample_path, thoroughness};
 

@@ -5,11 +5,11 @@ use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::{Duration, Instant};
 
-use kafkascope::capture::{Captures, Reread};
-use kafkascope::conversation::Options;
-use kafkascope::index::{Indexer, MessageBuffer, MessageIndex};
-use kafkascope::protocol::Catalog;
+use kafkascope_index::{Indexer, MessageBuffer, MessageIndex};
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::sample_path;
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::Options;
 
 use crate::indexing::{Input, build_index};
 

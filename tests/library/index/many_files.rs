@@ -4,10 +4,10 @@ use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use kafkascope::capture::{Captures, Reread};
-use kafkascope::index::{MessageBuffer, MessageIndex};
-use kafkascope::protocol::{Catalog, Side};
+use kafkascope_index::{MessageBuffer, MessageIndex};
+use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_testing::heartbeats::{Files, heartbeats};
+use kafkascope_traffic::capture::{Captures, Reread};
 use tempfile::{TempDir, tempdir};
 
 use crate::indexing::{Input, build_index, compare};

@@ -3,8 +3,8 @@
 use std::fs::OpenOptions;
 use std::io::{Seek, SeekFrom, Write};
 
-use kafkascope::index::{IndexError, MessageBuffer, MessageIndex, Step};
-use kafkascope::protocol::{Catalog, Side};
+use kafkascope_index::{IndexError, MessageBuffer, MessageIndex, Step};
+use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_testing::sample_path;
 
 use crate::indexing::{Input, build_index};

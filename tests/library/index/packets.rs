@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use kafkascope::dissect::DecodeOptions;
-use kafkascope::index::{MessageBuffer, MessageIndex};
-use kafkascope::protocol::{Catalog, Side};
 use kafkascope_index::packets::{PacketRow, PacketSelection};
+use kafkascope_index::{MessageBuffer, MessageIndex};
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
 use kafkascope_testing::capture::Capture;

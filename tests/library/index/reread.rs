@@ -2,8 +2,8 @@
 
 use std::io::Write;
 
-use kafkascope::index::{MessageBuffer, Step};
-use kafkascope::protocol::{Catalog, Side};
+use kafkascope_index::{MessageBuffer, Step};
+use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_testing::capture::pcapng;
 use kafkascope_testing::encapsulation::{COMPRESSIONS, TUNNELS, fragments, ip_packets, pcap, pcap_records};
 use kafkascope_testing::{key_log, sample_path};
@@ -135,7 +135,7 @@ fn iterates_in_both_directions() {
     let all: Vec<_> = (1..=index.len()).map(|number| index.entry(number).unwrap()).collect();
     let connection = all[40].connection;
     for from in (0..=index.len() + 2).step_by(7) {
-        let wanted = |entry: &kafkascope::index::Entry| entry.connection == connection && entry.side == Side::Response;
+        let wanted = |entry: &kafkascope_index::Entry| entry.connection == connection && entry.side == Side::Response;
         let later = all.iter().find(|entry| entry.index > from && wanted(entry)).map(|entry| entry.index);
         let earlier = all.iter().rev().find(|entry| entry.index < from && wanted(entry)).map(|entry| entry.index);
         let found = |step| index.entries(from, step).find(wanted).map(|entry| entry.index);

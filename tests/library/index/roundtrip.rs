@@ -2,12 +2,13 @@
 
 use std::collections::HashMap;
 
-use kafkascope::capture::{CaptureReader, LinkType, Time, segment};
-use kafkascope::index::MessageIndex;
-use kafkascope::output::pcapng::{Resolution, WrittenPacket, interface, packet, section_header};
-use kafkascope::protocol::{ApiKey, Catalog};
+use kafkascope_base::time::Time;
+use kafkascope_index::MessageIndex;
+use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_testing::encapsulation::ip_packets;
 use kafkascope_testing::sample_path;
+use kafkascope_traffic::capture::{CaptureReader, LinkType, segment};
+use kafkascope_traffic::pcapng::{Resolution, WrittenPacket, interface, packet, section_header};
 use serde_json::Value;
 
 use crate::indexing::{Input, build_index};

@@ -8,9 +8,9 @@ pub mod requests;
 pub mod responses;
 
 use fastrand::Rng;
-use kafkascope_protocol::encode::frame_from_json;
-use kafkascope_protocol::protocol::Side;
-use serde_json::Value;
+use kafkascope_protocol::encode::{self, from_json};
+use kafkascope_protocol::protocol::{Plan, Side};
+use serde_json::{Value, json};
 
 use crate::capture::Capture;
 use crate::{catalog, thoroughness};
@@ -42,6 +42,21 @@ fn trials(usual_cases: u32) -> (Rng, u32) {
     (Rng::with_seed(seed.parse().unwrap()), cases.parse().unwrap())
 }
 
+/// Encodes the members `header` and `body`. Missing fields get their defaults.
 fn encode(side: Side, api: &str, version: i16, message: &Value) -> Vec<u8> {
-    frame_from_json(catalog(), catalog().api_by_name(api).unwrap().key, side, version, message).unwrap()
+    let key = catalog().api_by_name(api).unwrap().key;
+    let member = |name| message.get(name).cloned().unwrap_or_else(|| json!({}));
+    let mut header = member("header");
+    if side == Side::Request {
+        header["requestApiKey"] = key.0.into();
+        header["requestApiVersion"] = version.into();
+    }
+    let encode_part = |plan: &Plan, json: &Value| {
+        let schema = catalog().schema_for(&plan.name, plan.version).unwrap();
+        encode::encode(plan, &from_json(schema, plan, json).unwrap()).unwrap()
+    };
+    let body_plan = catalog().api_plan(key, side, version).unwrap();
+    let header_plan = catalog().header_for(body_plan, side).unwrap();
+    let content = [encode_part(header_plan, &header), encode_part(body_plan, &member("body"))].concat();
+    [&(content.len() as u32).to_be_bytes()[..], &content].concat()
 }

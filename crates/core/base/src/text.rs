@@ -29,14 +29,7 @@ pub fn write_quoted_text(out: &mut String, text: &str) {
     out.push('"');
 }
 
-/// Formats up to 16 bytes as hexadecimal digits, followed by `…` if there are more.
-pub fn display_bytes(bytes: &[u8]) -> String {
-    let mut text = String::new();
-    write_first_bytes(&mut text, bytes);
-    text
-}
-
-/// Appends what [`display_bytes`] returns.
+/// Appends up to 16 bytes as hexadecimal digits, followed by `…` if there are more.
 pub fn write_first_bytes(out: &mut String, bytes: &[u8]) {
     for byte in bytes.iter().take(16) {
         write_hex(out, *byte);
@@ -148,7 +141,14 @@ mod tests {
         assert_eq!(display_text(b"a\"b\\c\n\r\t\0\x1b[2J\x7f"), r#""a\"b\\c\n\r\t\x00\x1b[2J\x7f""#);
         assert_eq!(display_text("\u{202e}\u{200b}\u{9b}\u{e0041}".as_bytes()), r#""\u{202e}\u{200b}\u{9b}\u{e0041}""#);
         assert_eq!(display_text(b"ok\xff\xc3"), r#""ok\xff\xc3""#);
-        assert_eq!(display_bytes(&[0, 0xab]), "00ab");
-        assert_eq!(display_bytes(&[0x11; 17]), format!("{}…", "11".repeat(16)));
+    }
+
+    #[test]
+    fn shortens_long_bytes() {
+        for (bytes, expected) in [(&[0, 0xab][..], "00ab".to_owned()), (&[0x11; 17], "11".repeat(16) + "…")] {
+            let mut text = String::new();
+            write_first_bytes(&mut text, bytes);
+            assert_eq!(text, expected);
+        }
     }
 }

@@ -35,7 +35,6 @@ pub use encoded::EncodedMessage;
 pub use error::EncodeError;
 pub use example::{ExampleFields, example, example_frame, tagged_example_frame};
 pub use exchange::{PlacedMessage, exported_messages};
-pub use json::frame::frame_from_json;
 pub use json::from_json;
 pub use keys::{is_same_name, is_spelling};
 pub use message::{MessageType, exported_message, typed_message};

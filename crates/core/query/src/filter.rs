@@ -296,12 +296,6 @@ impl Filter {
         self.has(|condition| matches!(&condition.field, Field::Path(path) if record::split_path(path).is_some()))
     }
 
-    /// Says why it [may have missed](Filter::may_miss_topics) messages.
-    pub fn topic_hint(&self, names: &TopicNames) -> Option<&'static str> {
-        self.may_miss_topics(names)
-            .then_some("some topics are only known by id; for names, add --topics kafka://HOST:PORT")
-    }
-
     /// Whether it asks for a topic by a name that may be that of an id.
     pub fn may_miss_topics(&self, names: &TopicNames) -> bool {
         let lacks_id = |value: &Value| match value {

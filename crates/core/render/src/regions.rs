@@ -1,8 +1,6 @@
 //! Maps the bytes of a message to regions: frame, header, body, records, tagged fields.
 
-use kafkascope_protocol::dissect::{
-    DecodeOptions, Member, MessageLayout, NodeKind, Part, Scope, Tree, dissect, dissect_records,
-};
+use kafkascope_protocol::dissect::{DecodeOptions, Member, MessageLayout, NodeKind, Part, Scope, Tree, dissect};
 use kafkascope_protocol::protocol::SchemaKind;
 
 /// The part of a message that a byte belongs to.
@@ -91,13 +89,6 @@ pub struct RegionRun {
 pub fn regions<'p>(decoding: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> Vec<RegionRun> {
     let mut tree = Tree::with_options(decoding);
     dissect(layout, frame, &mut tree);
-    region_runs(&tree)
-}
-
-/// Returns the regions of record batches.
-pub fn record_regions(decoding: DecodeOptions<'_>, records: &[u8]) -> Vec<RegionRun> {
-    let mut tree = Tree::with_options(decoding);
-    dissect_records(records, &mut tree);
     region_runs(&tree)
 }
 

@@ -64,7 +64,6 @@ mod window;
 
 pub use arrival::Pace;
 pub(crate) use backlog::{Backlog, Load};
-#[doc(hidden)]
 pub use built_in::BuiltInCapture;
 pub use bytes::ByteOrder;
 pub use captures::{Captures, Damage, OpenError, OpenOptions, Opened, PipeFilter, Reread, open_input};

@@ -5,7 +5,7 @@ mod batch;
 mod codes;
 pub mod guide;
 
-pub use batch::{BatchPage, write_batch_page};
+pub use batch::BatchPage;
 use kafkascope_base::table::{Align, Table, columns, wrap};
 use kafkascope_formats::colors::Colors;
 use kafkascope_formats::hex_dump::{legend, ruler, write_annotated_hex, write_numbered_hex};

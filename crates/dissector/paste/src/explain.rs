@@ -95,7 +95,6 @@ pub struct Explained<'p> {
 
 impl<'p> Explained<'p> {
     /// A finding that covers all bytes, and wasn't compared with others.
-    #[doc(hidden)]
     pub fn whole(bytes: &[u8], finding: Finding<'p>, remarks: Vec<String>) -> Self {
         let reason = reason::without_ranking(&finding);
         Self {

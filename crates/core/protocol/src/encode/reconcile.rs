@@ -32,7 +32,6 @@ use self::codes::code_of;
 use self::fields::{fields, find_field, find_spelled, no_such_field, wrong_shape};
 use self::payloads::Source;
 use super::error::{EncodeError, invalid};
-use super::json::batches::Codecs;
 use super::json::frame::{body, header};
 use super::json::members::{Converted, base64, bytes, integer, number, objects, wrong};
 use super::keys::{check_keys, is_undecoded, respell};
@@ -105,7 +104,7 @@ impl<'c> Reconciler<'c> {
         }
         let header = header(self.catalog, header_plan, key, version, message.get("header"));
         let mut encoded = header.map_err(|error| error.inside("header"))?;
-        let body = body(self.catalog, plan, message.get("body"), Codecs::Apply);
+        let body = body(self.catalog, plan, message.get("body"));
         encoded.extend(body.map_err(|error| error.inside("body"))?);
         encoded.extend(bytes(message, "_trailing")?.unwrap_or_default());
         Ok(encoded)

@@ -108,7 +108,7 @@ fn code_point(text: &str) -> Option<(char, &str)> {
 
 #[cfg(test)]
 mod tests {
-    use kafkascope_base::text::{display_bytes, display_text};
+    use kafkascope_base::text::{display_text, write_first_bytes};
     use kafkascope_protocol::protocol::Catalog;
 
     use super::*;
@@ -137,7 +137,9 @@ mod tests {
                 (0..random.usize(..12)).flat_map(|_| PIECES[random.usize(..PIECES.len())]).copied().collect();
             key.push(if random.bool() { 1 } else { 0xfe });
             let lossy = serde_json::to_string(&String::from_utf8_lossy(&key)).unwrap();
-            for printed in [display_text(&key), display_bytes(&key), format!("'{}'", STANDARD.encode(&key)), lossy] {
+            let mut hex = String::new();
+            write_first_bytes(&mut hex, &key);
+            for printed in [display_text(&key), hex, format!("'{}'", STANDARD.encode(&key)), lossy] {
                 let filter = Filter::parse(&format!("records.key={printed}"), &catalog, &Zone::utc()).unwrap();
                 assert!(filter.conditions[0].accepts_text(&key), "{printed}");
                 assert!(!filter.conditions[0].accepts_text(&[b"z", &key[..]].concat()), "{printed}");

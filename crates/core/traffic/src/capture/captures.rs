@@ -365,7 +365,6 @@ impl Captures {
     }
 
     /// As [`Captures::add_live`], for a reader whose bytes can be read again from `copy`, at the same offsets.
-    #[doc(hidden)]
     pub fn add_copied_live(&mut self, copy: Source, reader: impl Read + Send + 'static) -> Result<(), OpenError> {
         self.log = DecisionLog::of_main_pass();
         self.length = None;

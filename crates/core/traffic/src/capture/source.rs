@@ -263,20 +263,17 @@ impl Spool {
     }
 
     /// As [`Spool::with_limit`], for a writer that may be ahead of the reader by as many bytes as are kept behind it.
-    #[doc(hidden)]
     pub fn with_lead(limit: Option<u64>) -> io::Result<Self> {
         Self::create(&BUDGET, limit, true)
     }
 
     /// As [`Spool::new`], with another budget than that of the process, as for a simulated disk.
-    #[doc(hidden)]
     pub fn within(budget: &'static Budget) -> io::Result<Self> {
         Self::create(budget, None, false)
     }
 
     /// Creates a spool for data that is derived from these captures. That is smaller than its packets, so it lasts as
     /// long as they do with the same limit.
-    #[doc(hidden)]
     pub fn derived_from(captures: &[Source]) -> io::Result<Self> {
         let mut spool = Self::new()?;
         if let Some(capacity) = captures.iter().find_map(Source::capacity) {
@@ -308,7 +305,6 @@ impl Spool {
 
     /// As [`Spool::append`], while the last `unread` bytes still wait to be decoded. This leaves room for what will be
     /// derived from them.
-    #[doc(hidden)]
     pub fn append_ahead(&mut self, bytes: &[u8], unread: u64) -> io::Result<u64> {
         let start = self.length;
         let end = start + bytes.len() as u64;
@@ -332,7 +328,6 @@ impl Spool {
     }
 
     /// The size of its file.
-    #[doc(hidden)]
     pub fn size(&self) -> u64 {
         self.extent.share.size()
     }

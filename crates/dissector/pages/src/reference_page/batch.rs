@@ -1,11 +1,9 @@
 //! The first example in the guide to record batches.
 
-use kafkascope_base::table::wrap;
 use kafkascope_protocol::encode::{Record, RecordBatch};
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_render::schema_text::write_annotated_schema;
 
-use super::{MessageExample, PageOptions, SampleValues, push_lines, table_lines, write_dissection, write_title};
+use super::{MessageExample, SampleValues};
 
 /// A record batch with one record.
 #[derive(Debug)]
@@ -49,17 +47,4 @@ impl<'c> BatchPage<'c> {
         let batch = MessageExample::of_records(catalog, &what, frame, values)?;
         Some(Self { intro: if is_typical { TYPICAL } else { MINIMAL }.to_owned(), facts, batch })
     }
-}
-
-/// Writes the example alone, without the rest of the guide.
-pub fn write_batch_page<'c>(out: &mut String, catalog: &'c Catalog, page: &BatchPage<'c>, options: PageOptions) {
-    let (colors, width) = (options.colors, options.prose_width());
-    let facts: Vec<_> = page.facts.iter().map(|(name, value)| vec![(*name).to_owned(), value.clone()]).collect();
-    push_lines(out, [colors.heading(&page.batch.name)].into_iter().chain(wrap(&page.intro, width, 0)));
-    push_lines(out, [String::new()].into_iter().chain(table_lines(&facts, width)));
-    write_title(out, &page.batch.headline, colors);
-    out.push('\n');
-    write_dissection(out, catalog, &page.batch, options);
-    push_lines(out, [String::new(), colors.heading("Schema")]);
-    write_annotated_schema(out, &page.batch.schema, &page.batch.history);
 }

@@ -133,7 +133,6 @@ fn fits<'p>(catalog: &'p Catalog, (key, version): (ApiKey, i16), frame: &[u8]) -
 
 impl Explained<'_> {
     /// Whether it is a request whose size and header leave no doubt about that. `input` is all that was explained.
-    #[doc(hidden)]
     pub fn has_sound_header(&self, catalog: &Catalog, input: &[u8]) -> bool {
         let bytes = input.get(self.start..self.end).unwrap_or_default();
         let is_request = matches!(self.finding, Finding::Message { fit, .. } if fit.layout.side == Side::Request);

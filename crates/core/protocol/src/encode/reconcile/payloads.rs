@@ -12,7 +12,6 @@ use super::decoded::{explains, has_keys_of, side_of};
 use super::fields::{fields, find_field};
 use crate::dissect::{Codec, DecodeOptions, RequestHead, fit_request, inflate, metadata_type, payload_plan};
 use crate::encode::error::{EncodeError, invalid, mismatch};
-use crate::encode::json::batches::Codecs;
 use crate::encode::json::frame::body;
 use crate::encode::json::members::{Converted, bytes, content, integer, number, wrong};
 use crate::encode::keys::{check_keys, is_spelling, respell};
@@ -210,7 +209,7 @@ impl Reconciler<'_> {
         form.remove("_trailing");
         place_version(plan, form)?;
         self.structure(plan, plan.top(), form)?;
-        let values = body(self.catalog, plan, Some(json), Codecs::Apply)?;
+        let values = body(self.catalog, plan, Some(json))?;
         Ok([encode_prefix(plan, &prefix(plan))?, values, trailing].concat())
     }
 }
