@@ -10,10 +10,8 @@
 
 mod json;
 mod layout;
-mod map_keys;
 mod protobuf;
 pub mod schemaless;
-pub mod writer;
 
 use crate::record_schemas::connect::Outline;
 use crate::record_schemas::registry::SchemaType;
@@ -28,7 +26,7 @@ use crate::values::logical::{self, Text};
 use crate::values::schemaless::is_schemaless;
 
 /// Maximum length of the JSON of one key or value. Names can make it much longer than its bytes.
-const MAX_LENGTH: u32 = 64 << 20;
+pub const MAX_LENGTH: u32 = 64 << 20;
 
 /// A value without parts.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -126,7 +124,7 @@ pub fn emit<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mut S) -> 
 }
 
 /// Saves the pass that checks the data, for callers that can discard the result if [`is_misfit`] says so.
-fn emit_until_fault<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mut S) -> Option<ValueProblem<'p>> {
+pub fn emit_until_fault<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mut S) -> Option<ValueProblem<'p>> {
     match value.reading.schema {
         Ok(schema) if value.has_layout() => layout::emit(value, &schema.plan, sink),
         _ if value.is_packed() => value.problem(),
@@ -135,8 +133,16 @@ fn emit_until_fault<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mu
 }
 
 /// Whether the problem from [`emit_until_fault`] is one for which [`emit`] passes nothing.
-fn is_misfit(value: &SchemaValue<'_, '_>, problem: Option<&ValueProblem<'_>>) -> bool {
+pub fn is_misfit(value: &SchemaValue<'_, '_>, problem: Option<&ValueProblem<'_>>) -> bool {
     problem.is_some() && value.misfit().is_some()
+}
+
+/// Whether the readable form may differ from the JSON form. This is much faster to find out than either form.
+#[inline]
+pub fn may_have_readable_form(value: &SchemaValue<'_, '_>) -> bool {
+    let Ok(schema) = value.reading.schema else { return false };
+    let is_envelope = || schema.ty == SchemaType::Json && may_be_envelope(value.data().as_slice());
+    schema.may_have_readable_form() || value.has_layout() || is_envelope()
 }
 
 fn emit_data<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mut S) -> Option<ValueProblem<'p>> {

@@ -65,7 +65,7 @@ pub use format::{Decoded, DecodedValue, Format};
 pub use framed::Framed;
 pub use inflate::room::with_inflate_room;
 pub use inflate::{Codec, InflateError};
-pub(crate) use json_text::minify;
+pub use json_text::minify;
 pub use marks::Marks;
 pub use masked::{MASK, is_masked, is_masked_response, masked_end, may_have_masked_end};
 pub use overview::{RecordsOverview, producer_ids};

@@ -60,8 +60,7 @@
 //! 6. [`select`] decodes only some fields. With that, [`answer`] compares a response with its request, and [`refusal`]
 //!    finds the values of a request that Kafka refuses.
 //! 7. [`encode`] is the encoder.
-//! 8. [`datum`] has the meaning of a decoded key or value, as the objects and scalars of JSON. It writes them with
-//!    [`json_text`].
+//! 8. [`datum`] has the meaning of a decoded key or value, as the objects and scalars of JSON.
 //! 9. [`repair`] finds the mistake in a malformed message, by searching for a likely change after which it fits.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
@@ -70,7 +69,6 @@ pub mod answer;
 pub mod datum;
 pub mod dissect;
 pub mod encode;
-pub mod json_text;
 pub mod protocol;
 pub mod record_schemas;
 pub mod refusal;

@@ -5,29 +5,32 @@
 
 mod level;
 mod log_offsets;
+mod map_keys;
 pub mod marks;
+mod primitives;
 mod records;
 mod repeated;
+mod schema_values;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-pub use kafkascope_protocol::datum::writer::{schema_text, schema_value};
 use kafkascope_protocol::dissect::{
     BatchInfo, CodecFraming, DecodeOptions, Fault, Format, Marks, Member, Nesting, Part, PlainRecord, SchemaValue,
     Scope, Span, Value, Visitor, dissect_value,
 };
 use kafkascope_protocol::encode::precision::{WITNESS, has_digits_of_double, is_large};
-pub use kafkascope_protocol::json_text::{
-    base64, close_bracket, double_quotes, float, integer, lossy_string, member, string, withheld,
-};
 use kafkascope_protocol::protocol::{EnumerationId, Field, Plan, Struct, TopicField};
 use kafkascope_protocol::values::framing::RecordPart;
 
 use self::level::{BatchLevel, Buffers, FieldOrder, Level, TopicName};
 use self::log_offsets::LogOffsets;
 pub use self::log_offsets::RecordPlace;
+pub use self::primitives::{
+    base64, close_bracket, double_quotes, float, integer, lossy_string, member, string, try_string, withheld,
+};
 use self::records::DecodedContents;
 use self::repeated::merge_repeated;
+pub use self::schema_values::{readable_bytes, readable_value, schema_text, schema_value};
 use crate::token_text::{TokenText, is_token_text, token_text};
 use crate::tree_formatter::{ECHO_NOTE, WITHHELD_NOTE};
 

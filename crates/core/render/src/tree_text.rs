@@ -5,9 +5,9 @@ use std::ops::Range;
 use kafkascope_base::table::{columns, wrap};
 use kafkascope_base::text::hex_digit;
 use kafkascope_protocol::dissect::{BUFFER_PREFIX, Span};
-use kafkascope_protocol::json_text::integer;
 
 use crate::field_tree::{FieldTree, Outline, Role};
+use crate::json::integer;
 use crate::tree_formatter::{NodeLine, TreeFormatter};
 
 /// Options for printing trees.

@@ -12,6 +12,7 @@ use kafkascope_protocol::values::headers::{IdSpace, SchemaHeader};
 use kafkascope_protocol::values::schemaless::is_schemaless_plan;
 use kafkascope_protocol::wire;
 
+use crate::json;
 use crate::leaf::{PartTitle, declared_type, write_marker};
 use crate::node_line::{NodeLine, write_content, write_size_and_start};
 
@@ -44,9 +45,10 @@ pub(super) fn readable_json(tree: &Tree<'_>, frame: &[u8], index: usize, bytes: 
     const MAX_MARKERS: usize = 8;
     let is_record_part = tree.nodes().get(index)?.kind.member()?.field()?.is_record_part();
     match (tree.format_of(index), is_record_part) {
-        (None | Some(Format::Json), true) => Format::Json.readable(bytes),
+        (None | Some(Format::Json), true) => json::readable_bytes(Format::Json, bytes),
         (Some(Format::Json), false) if tree.value_plan(index).is_some() => {
-            (0..index).rev().take(MAX_MARKERS).find_map(|outer| tree.schema_value(frame, outer))?.readable()
+            let value = (0..index).rev().take(MAX_MARKERS).find_map(|outer| tree.schema_value(frame, outer))?;
+            json::readable_value(&value)
         }
         _ => None,
     }

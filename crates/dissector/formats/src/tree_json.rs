@@ -8,10 +8,11 @@ use kafkascope_pipeline::Renderer;
 use kafkascope_protocol::dissect::{
     DecodeOptions, DecodedValue, FaultSummary, FieldShape, Node, NodeKind, Part, Scope, TreeMemory, Value, uuid_text,
 };
-use kafkascope_protocol::json_text::try_string;
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_protocol::select::TopicIdReader;
-use kafkascope_render::json::{base64, close_bracket, float, integer, lossy_string, member, string, withheld};
+use kafkascope_render::json::{
+    base64, close_bracket, float, integer, lossy_string, member, string, try_string, withheld,
+};
 use kafkascope_render::leaf::wire_number;
 use kafkascope_render::token_text::{TokenText, is_token_text, token_text};
 use kafkascope_render::tree_formatter::{NodeLine, TreeFormatter};

@@ -62,7 +62,7 @@ pub(super) fn check(bytes: &[u8]) -> Result<&str, JsonError> {
 
 /// Removes insignificant whitespace from valid JSON, and escapes characters that are unsafe on a terminal. Numbers and
 /// strings are otherwise unchanged.
-pub(crate) fn minify(text: &str) -> String {
+pub fn minify(text: &str) -> String {
     let (mut out, mut in_string, mut is_escaped) = (String::with_capacity(text.len()), false, false);
     for character in text.chars() {
         if in_string && is_unsafe(character) {

@@ -210,7 +210,7 @@ impl<'p> Reader<'_, '_, 'p> {
     #[cold]
     fn read_envelope(&mut self, part: Option<RecordPart>, bytes: &[u8]) {
         if let Some(decoded) = self.decoded(part) {
-            decoded.readable = Format::Json.readable(bytes);
+            decoded.readable = json::readable_bytes(Format::Json, bytes);
         }
     }
 
@@ -220,7 +220,7 @@ impl<'p> Reader<'_, '_, 'p> {
         let remark = if problem.is_none() { value.remark() } else { None };
         *decoded = Decoded {
             value: json.map(DecodedValue::Json),
-            readable: value.readable(),
+            readable: json::readable_value(value),
             is_partial: problem.is_some(),
             schema: value.schema_name(),
             note: problem.as_ref().map(ToString::to_string).or_else(|| remark.map(|remark| remark.to_string())),
@@ -483,7 +483,7 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
         self.field(member, Value::Bytes(Some(bytes)));
         let decode = || {
             let dissect::Decoded { value, note } = format.decode(bytes);
-            Decoded { value, note, readable: format.readable(bytes), ..Decoded::default() }
+            Decoded { value, note, readable: json::readable_bytes(format, bytes), ..Decoded::default() }
         };
         if let Some(decoded) = self.decoded(self.record_part(member)) {
             *decoded = decode();

@@ -1,13 +1,15 @@
 //! JSON of record batches: absolute offsets, decoded attributes, keys and values as text or base64.
 
 use kafkascope_protocol::dissect::{BatchInfo, DecodedValue, Format, Member, PlainRecord, SchemaValue, Value};
-use kafkascope_protocol::json_text::try_string;
 use kafkascope_protocol::protocol::Field;
 use kafkascope_protocol::values::framing::likely_id;
 use kafkascope_protocol::wire;
 
 use super::level::BatchLevel;
-use super::{JsonWriter, base64, close_bracket, integer, member, schema_value, string, withheld};
+use super::{
+    JsonWriter, base64, close_bracket, integer, member, readable_bytes, readable_value, schema_value, string,
+    try_string, withheld,
+};
 
 /// A record's key and value, decoded in the formats of `--decode`. Written at the end of the record.
 #[derive(Debug, Default)]
@@ -24,7 +26,7 @@ pub(super) struct DecodedContents {
 
 impl DecodedContents {
     fn add(&mut self, field: &Field, bytes: &[u8], format: Format) {
-        self.add_readable(field.json_key.as_bytes(), format.readable(bytes));
+        self.add_readable(field.json_key.as_bytes(), readable_bytes(format, bytes));
         let Self { values, notes, .. } = self;
         let decoded = format.decode(bytes);
         if let Some(value) = decoded.value {
@@ -185,7 +187,7 @@ impl JsonWriter<'_, '_> {
 
     /// Decodes a key or value with its schema.
     pub(super) fn decode_with_schema(&mut self, json_key: &[u8], value: &SchemaValue<'_, '_>) {
-        self.decoded.add_readable(json_key, value.readable());
+        self.decoded.add_readable(json_key, readable_value(value));
         let DecodedContents { depth, values, notes, .. } = &mut self.decoded;
         *depth = self.buffers.outer.len();
         let start = values.len();

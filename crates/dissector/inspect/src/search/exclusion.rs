@@ -13,6 +13,7 @@ use kafkascope_protocol::dissect::{
     SchemaValue, Scope, Span, TopicId, TopicNames, Tree, Value, Visitor, dissect, uuid_text,
 };
 use kafkascope_protocol::protocol::{EnumerationId, Field, Plan, Type};
+use kafkascope_render::json::readable_bytes;
 use kafkascope_render::tree_formatter::TreeFormatter;
 use kafkascope_traffic::conversation::Message;
 use memchr::memmem::Finder;
@@ -216,7 +217,8 @@ impl<'p> Visitor<'p> for Survey<'_, 'p> {
 
     fn plain_record(&mut self, record: &PlainRecord<'_>) {
         // Kafka Connect's JSON is shown with other numbers and dates than it has.
-        let is_rewritten = |bytes: Option<&[u8]>| bytes.is_some_and(|bytes| Format::Json.readable(bytes).is_some());
+        let is_rewritten =
+            |bytes: Option<&[u8]>| bytes.is_some_and(|bytes| readable_bytes(Format::Json, bytes).is_some());
         self.may_match |= is_rewritten(record.key) || is_rewritten(record.value);
     }
 

@@ -1,11 +1,10 @@
 //! JSON of keys and values that have a schema.
 
-use crate::record_schemas::registry::SchemaType;
+use kafkascope_protocol::datum::{self, Container, Forms, MAX_LENGTH, Name, Scalar, Sink};
+use kafkascope_protocol::dissect::{Format, SchemaValue, Span, ValueProblem, minify};
 
 use super::map_keys::MapKeys;
-use crate::datum::{self, Container, Forms, MAX_LENGTH, Name, Scalar, Sink};
-use crate::dissect::{Format, SchemaValue, Span, ValueProblem, minify};
-use crate::json_text::{base64, close_bracket, float, integer, lossy_string};
+use super::primitives::{base64, close_bracket, float, integer, lossy_string};
 
 /// Maximum nesting of the readable form, which the names of branches add to. Common parsers support about 128 levels.
 /// Beyond it, the JSON form is shown instead, without a note.
@@ -31,34 +30,28 @@ pub fn schema_text<'p>(value: &SchemaValue<'_, 'p>) -> (Option<String>, Option<V
     (String::from_utf8(json).ok().filter(|json| !json.is_empty()), problem)
 }
 
-impl SchemaValue<'_, '_> {
-    /// The readable form, as far as it can be decoded. `None` if it is the same as the JSON form.
-    #[inline]
-    pub fn readable(&self) -> Option<String> {
-        let schema = self.reading.schema.ok()?;
-        let is_envelope = || schema.ty == SchemaType::Json && datum::may_be_envelope(self.data().as_slice());
-        (schema.may_have_readable_form() || self.has_layout() || is_envelope()).then_some(())?;
-        let mut problem = None;
-        let text = readable(|sink| problem = datum::emit_until_fault(self, sink));
-        if datum::is_misfit(self, problem.as_ref()) { None } else { text }
-    }
+/// The readable form of a key or value, as far as it can be decoded. `None` if it is the same as the JSON form.
+#[inline]
+pub fn readable_value(value: &SchemaValue<'_, '_>) -> Option<String> {
+    if datum::may_have_readable_form(value) { readable(value) } else { None }
 }
 
-impl Format {
-    /// The readable form of bytes in this format: that of Kafka Connect's JSON with dates, times or decimals.
-    #[inline]
-    pub fn readable(self, bytes: &[u8]) -> Option<String> {
-        (self == Self::Json && datum::may_be_envelope(bytes)).then_some(())?;
-        SchemaValue::json(bytes, Span { buffer: 0, start: 0, len: bytes.len() as u32 }).readable()
-    }
+/// The readable form of bytes in a format: that of Kafka Connect's JSON with dates, times or decimals.
+#[inline]
+pub fn readable_bytes(format: Format, bytes: &[u8]) -> Option<String> {
+    (format == Format::Json && datum::may_be_envelope(bytes)).then_some(())?;
+    readable_value(&SchemaValue::json(bytes, Span { buffer: 0, start: 0, len: bytes.len() as u32 }))
 }
 
 #[inline(never)]
-fn readable(write: impl FnOnce(&mut JsonSink<'_, true>)) -> Option<String> {
+fn readable(value: &SchemaValue<'_, '_>) -> Option<String> {
     let mut json = Vec::new();
-    let mut sink = JsonSink::new(&mut json);
-    write(&mut sink);
-    (sink.differs && sink.depth.1 <= MAX_READABLE_DEPTH && !sink.is_full()).then_some(())?;
+    let mut sink = JsonSink::<true>::new(&mut json);
+    let problem = datum::emit_until_fault(value, &mut sink);
+    let is_usable = sink.differs && sink.depth.1 <= MAX_READABLE_DEPTH && !sink.is_full();
+    if !is_usable || datum::is_misfit(value, problem.as_ref()) {
+        return None;
+    }
     // The comma.
     json.pop();
     String::from_utf8(json).ok()
