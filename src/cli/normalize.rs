@@ -6,7 +6,7 @@ use clap::{Arg, Command};
 
 /// Returns the arguments with the command first, so that any of its options may precede it.
 ///
-/// Without a command, `-i IFACE` means `live`, as in tcpdump. `-f FORMAT` means `--format` for `export` and `explain`.
+/// Without a command, `-i IFACE` means `live`, as in tcpdump.
 pub(super) fn normalize(root: &Command, arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     let mut arguments = arguments.into_iter();
     let program = arguments.next();
@@ -27,18 +27,8 @@ pub(super) fn normalize(root: &Command, arguments: impl IntoIterator<Item = OsSt
         command = Some("live");
         // On its own, it lists the interfaces.
         for item in items.iter_mut().filter(|item| is_interface(item) && item.value.is_none()) {
-            item.replace(None);
+            item.remove_option();
         }
-    }
-    let is_format = |item: &&mut Item| match command {
-        Some("export") => item.option == "-f" && matches!(item.value.as_deref(), Some("ndjson" | "tree")),
-        Some("explain") => item.option == "-f",
-        _ => false,
-    };
-    if items.iter().all(|item| item.option != "--format")
-        && let Some(item) = items.iter_mut().find(is_format)
-    {
-        item.replace(Some(format!("--format={}", item.value.as_deref().unwrap_or_default())));
     }
     program
         .into_iter()
@@ -60,10 +50,10 @@ struct Item {
 }
 
 impl Item {
-    /// Replaces the option and its value.
-    fn replace(&mut self, word: Option<String>) {
+    /// Keeps only the flags before the option.
+    fn remove_option(&mut self) {
         let flags = (!self.flags.is_empty()).then(|| format!("-{}", self.flags));
-        self.words = flags.into_iter().chain(word).map(OsString::from).collect();
+        self.words = flags.into_iter().map(OsString::from).collect();
     }
 }
 
@@ -129,15 +119,12 @@ mod tests {
     #[test]
     fn accepts_all_spellings() {
         for (typed, meant) in [
-            ("export -f tree a.pcap", "export --format tree a.pcap"),
-            ("export -qftree a.pcap", "export -q --format tree a.pcap"),
-            ("-f=ndjson export a.pcap", "export --format ndjson a.pcap"),
-            ("export -f error -f tree a.pcap", "export --filter error --format tree a.pcap"),
-            ("export -f tree --format csv a.pcap", "export --filter tree --format csv a.pcap"),
+            ("export -qferror a.pcap", "export -q --filter error a.pcap"),
+            ("-f=error export a.pcap", "export --filter error a.pcap"),
             ("export -Y tree a.pcap", "export --filter tree a.pcap"),
-            ("list -f tree a.pcap", "list --filter tree a.pcap"),
+            ("export -f tree a.pcap", "export --filter tree a.pcap"),
             ("export -- -ftree", "export --read=-ftree"),
-            ("explain -f json 00 -1", "explain --format json 00 -1"),
+            ("--format json explain 00 -1", "explain --format json 00 -1"),
             ("-r a.hex --request explain", "explain --request --read a.hex"),
             ("-r a.pcap list", "list a.pcap"),
             ("-r list show -r b.pcap", "show list b.pcap"),

@@ -265,14 +265,8 @@ impl Line {
         }
         let command = if self.is_session() { Some(self.live_command()) } else { self.file_command() };
         let mut words = Vec::from_iter(command);
-        let filter = conjunction(&self.filters).map(|filter| ("-Y".to_owned(), Some(filter)));
+        let filter = conjunction(&self.filters).map(|filter| ("-f".to_owned(), Some(filter)));
         for (name, value) in self.options.drain(..).chain(filter) {
-            // `export` takes these after -f as its format.
-            let name = if name == "-Y" && !matches!(value.as_deref(), Some("tree" | "ndjson")) {
-                "-f".to_owned()
-            } else {
-                name
-            };
             match value {
                 Some(value) if name == "--export" || value.starts_with('-') && value != "-" => {
                     words.push(format!("{name}={value}"));
