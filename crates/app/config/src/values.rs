@@ -4,7 +4,6 @@ use std::ffi::OsString;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use kafkascope_base::sort::SmallCodeSort;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -67,14 +66,14 @@ impl ValueSettings {
             _ => Ok(()),
         })?;
         // Tables are sorted by key, but the last rule that matches applies.
-        settings.rules.small_code_sort_by_key(|rule| rule.place.line);
+        settings.rules.sort_by_key(|rule| rule.place.line);
         Ok(settings)
     }
 
     /// Unless a topic with dots is quoted, TOML makes a table of its start.
     fn decode(&mut self, reader: Reader<'_>, prefix: &str, table: &DeTable<'_>) -> Result<(), ConfigError> {
         let mut entries: Vec<_> = table.iter().collect();
-        entries.small_code_sort_by_key(|(key, _)| key.span().start);
+        entries.sort_by_key(|(key, _)| key.span().start);
         for (key, value) in entries {
             let name = format!("{prefix}{}", key.get_ref());
             if let Some(inner) = value.get_ref().as_table() {

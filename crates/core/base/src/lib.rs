@@ -18,7 +18,6 @@ pub mod percentile;
 pub mod quantity;
 pub mod saved_text;
 pub mod small_file;
-pub mod sort;
 #[allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
 pub mod spread;
 pub mod suggest;

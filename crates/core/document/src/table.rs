@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::table::Align;
 use kafkascope_query::cell::Cell;
 
@@ -115,7 +114,7 @@ impl Table {
             return vec![Part { marked_title: None, table: Cow::Borrowed(self) }];
         }
         // Without a title of its own, a part would seem to be under that of the one before it.
-        kinds.small_code_sort_by_key(|kind| mark(kind).is_some());
+        kinds.sort_by_key(|kind| mark(kind).is_some());
 
         let mut parts = Vec::new();
         for (number, kind) in (1..).zip(&kinds) {
@@ -174,7 +173,7 @@ impl Table {
     pub fn sort(&mut self, column: usize) {
         let Some(column) = self.columns.get(column) else { return };
         let mut order: Vec<usize> = (0..self.len()).collect();
-        order.small_code_sort_by(|one, other| column.cell(*other).order(column.cell(*one)));
+        order.sort_by(|one, other| column.cell(*other).order(column.cell(*one)));
         self.reorder(order);
     }
 

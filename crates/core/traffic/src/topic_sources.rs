@@ -15,7 +15,6 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Evidence, LateNames, TopicId, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
@@ -120,7 +119,7 @@ pub fn known(captures: &Captures, given: &Pairs, late: &LateNames) -> TopicNames
 /// All known names. Of topics with the same name, the one that had it at `time` comes first.
 pub fn pairs(names: &TopicNames, time: Time) -> Pairs {
     let mut topics: Vec<_> = names.changed_since(0).into_iter().filter_map(|id| Some((id, names.known(id)?))).collect();
-    topics.small_code_sort_by_key(|(id, topic)| {
+    topics.sort_by_cached_key(|(id, topic)| {
         (topic.generation != names.generation(topic.name.as_bytes(), time), topic.name.clone(), *id)
     });
     topics.dedup();

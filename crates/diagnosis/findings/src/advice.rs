@@ -12,7 +12,6 @@
 
 use std::cmp::Reverse;
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_models::model::Library;
 
 /// Checked against kafka-clients 4.1, librdkafka 2.15, kafka-python 3.0, KafkaJS 2.2, Sarama 1.62 and franz-go 1.22.
@@ -110,7 +109,7 @@ impl Advice {
                 steps.push((template, conditions.iter().any(is_confirmed)));
             }
         }
-        steps.small_code_sort_by_key(|(_, is_confirmed)| Reverse(*is_confirmed));
+        steps.sort_by_key(|(_, is_confirmed)| Reverse(*is_confirmed));
         Self(steps.into_iter().map(|(template, _)| template.clone()).collect())
     }
 

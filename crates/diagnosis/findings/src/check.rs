@@ -5,7 +5,6 @@ use std::cmp::Reverse;
 use std::iter::successors;
 
 use foldhash::{HashMap, HashSet};
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_models::analysis::Analysis;
 use kafkascope_models::model::{Connection, Peers, Subject};
 use kafkascope_models::scene::{Scene, failures};
@@ -117,7 +116,7 @@ fn apply(rule: &'static Rule, cx: &Context<'_>) -> Vec<Case> {
         }
     }
     let mut cases: Vec<Case> = kept.into_values().collect();
-    cases.small_code_sort_by_key(|case| Reverse((case.severity, case.count)));
+    cases.sort_by_key(|case| Reverse((case.severity, case.count)));
     cases
 }
 
@@ -179,7 +178,7 @@ fn render(cx: &Context<'_>, cases: &[Case], links: &Causes, reported: &HashSet<u
     let mut findings = Ordered::default();
     let mut finding_of_case = HashMap::default();
     for mut family in folding::fold(candidates, &cx.names) {
-        family.small_code_sort_by_key(|member| Reverse((member.case.severity, member.case.extent)));
+        family.sort_by_key(|member| Reverse((member.case.severity, member.case.extent)));
         let Some((worst, others)) = family.split_first() else { continue };
         let others: Vec<&Case> = others.iter().map(|member| member.case).collect();
         let mut finding = Finding::new(cx, worst.case, &others, worst.cause);

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use kafkascope_base::duration::Duration;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 use kafkascope_models::observation::{EventType, Instance, Symbol, Symbols};
 use kafkascope_models::scene::{Evidence, Folded, StoryEvent, fold};
@@ -60,7 +59,7 @@ pub(crate) fn precursors(changes: &[Folded<'_>], case: &Case, cx: &Context<'_>) 
         }
     }
     keep_likeliest(&mut candidates);
-    candidates.small_code_sort_by_key(|candidate| candidate.change.first.time);
+    candidates.sort_by_key(|candidate| candidate.change.first.time);
     let describe = |Candidate { change, .. }| Precursor {
         time: change.first.time,
         kind: change.first.kind.name(),
@@ -78,9 +77,9 @@ fn just_before<'c>(changes: &'c [Folded<'c>], onset: Time) -> impl Iterator<Item
 
 /// Keeps the latest candidate of each type, and of those the few with the closest relation. The latest must come first.
 fn keep_likeliest(candidates: &mut Vec<Candidate<'_>>) {
-    candidates.small_code_sort_by_key(|candidate| (candidate.relation, candidate.change.first.kind));
+    candidates.sort_by_key(|candidate| (candidate.relation, candidate.change.first.kind));
     candidates.dedup_by_key(|candidate| candidate.change.first.kind);
-    candidates.small_code_sort_by_key(|candidate| (candidate.relation, Reverse(candidate.change.first.time)));
+    candidates.sort_by_key(|candidate| (candidate.relation, Reverse(candidate.change.first.time)));
     candidates.truncate(MAX_SHOWN);
 }
 

@@ -2,7 +2,6 @@
 
 pub(crate) use foldhash::{HashMap, HashSet};
 pub(crate) use kafkascope_base::duration::Duration;
-pub(crate) use kafkascope_base::sort::SmallCodeSort;
 pub(crate) use kafkascope_base::time::Time;
 pub(crate) use kafkascope_models::figure::ErrorCode;
 pub(crate) use kafkascope_models::figures;

@@ -150,8 +150,6 @@ mod protocol {
 
 use std::sync::LazyLock;
 
-use kafkascope_base::sort::SmallCodeSort;
-
 pub use self::producing::undecodable_record::Unexamined;
 pub(crate) use self::producing::undecodable_record::unexamined;
 #[cfg(test)]
@@ -237,7 +235,7 @@ pub(crate) static RULES: LazyLock<Vec<Rule>> = LazyLock::new(|| {
 pub fn infos() -> &'static [&'static Info] {
     static INFOS: LazyLock<Vec<&Info>> = LazyLock::new(|| {
         let mut infos: Vec<_> = RULES.iter().map(|rule| &rule.info).collect();
-        infos.small_code_sort_by_key(|info| info.area);
+        infos.sort_by_key(|info| info.area);
         infos
     });
     &INFOS

@@ -98,7 +98,7 @@ impl Stalled<'_> {
                 tally.append(&progress.messages(Stage::Committed));
             }
         }
-        tally.citations.small_code_sort_by_key(|citation| citation.message);
+        tally.citations.sort_by_key(|citation| citation.message);
         tally.extend_to(self.until);
         tally
     }

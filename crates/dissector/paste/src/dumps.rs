@@ -5,7 +5,6 @@ mod streams;
 
 use std::collections::HashMap;
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units::plural;
 use kafkascope_protocol::dissect::{LayoutMatch, Marks, MessageLayout, TopicNames, fit_request, fit_response};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
@@ -63,7 +62,7 @@ pub fn conversations<'p>(
         }
     };
     // Without times, the start of a connection and responses without a request are held back for many packets.
-    found.messages.small_code_sort_by_key(|message| message.position);
+    found.messages.sort_by_key(|message| message.position);
     identify_rest(catalog, &mut found.messages, hint);
     if found.messages.iter().any(|message| message.envelope.layout.side == Side::Request) {
         found.pieces.clear();

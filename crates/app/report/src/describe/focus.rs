@@ -3,7 +3,6 @@
 use std::net::{IpAddr, SocketAddr};
 
 use foldhash::HashSet;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_findings::{Area, Finding};
 use kafkascope_models::observation::{Instance, Symbol};
 use kafkascope_models::scene::replicated;
@@ -148,7 +147,7 @@ impl Focus {
             }
         }
         let (mut relevant, distant): (Vec<_>, Vec<_>) = families.into_iter().partition(Family::is_relevant);
-        relevant.small_code_sort_by_key(|family| (family.has_only_notes(), family.distance));
+        relevant.sort_by_cached_key(|family| (family.has_only_notes(), family.distance));
         findings.extend(relevant.into_iter().flat_map(|family| family.findings));
         distant.into_iter().flat_map(|family| family.findings).collect()
     }

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use foldhash::HashSet;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_document::{Block, Document, Purpose, Section, Table};
 use kafkascope_findings::Finding;
 use kafkascope_formats::colors::Colors;
@@ -182,12 +181,12 @@ fn incompleteness(facts: &Facts<'_>) -> Vec<String> {
 /// instances of an application come after all other applications, and brokers last.
 fn ranked_clients<'a>(facts: &Facts<'a>) -> Vec<&'a Profile<'a>> {
     let mut clients: Vec<_> = facts.selection.clients().collect();
-    clients.small_code_sort_by_key(|client| {
+    clients.sort_by_cached_key(|client| {
         let is_marked = facts.marks.clients.contains(&client.instance);
         Reverse((is_marked, facts.scene.motion(client).is_standstill(), client.activity.bytes()))
     });
     let mut applications = HashSet::default();
-    clients.small_code_sort_by_key(|client| {
+    clients.sort_by_cached_key(|client| {
         let is_further_instance = !applications.insert(id_stem(facts.names, client.instance));
         (client.is_broker, is_further_instance)
     });

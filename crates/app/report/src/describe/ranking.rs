@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_models::scene::{Flow, Outflow, Progress};
 
 use super::facts::Facts;
@@ -99,7 +98,7 @@ pub(super) struct RankedTopic<'a> {
 pub(super) fn topics<'a>(facts: &Facts<'a>) -> Vec<RankedTopic<'a>> {
     let chosen = facts.flows.topics.values().filter(|flow| is_chosen_topic(facts, flow));
     let mut topics: Vec<_> = chosen.map(|flow| RankedTopic { flow, state: State::of_topic(facts, flow) }).collect();
-    topics.small_code_sort_by_key(|RankedTopic { flow, state }| {
+    topics.sort_by_cached_key(|RankedTopic { flow, state }| {
         let volume = flow.readers.iter().filter_map(Outflow::fetched).chain(written(flow)).max();
         (state.urgency(), state.is_quiet(), Reverse(volume))
     });

@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 
 use foldhash::{HashMap, HashSet};
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 use kafkascope_models::model::{Connection, Downtime, SHUTDOWN};
 use kafkascope_models::observation::EventType;
@@ -51,7 +50,7 @@ struct Handover {
 /// The sentences in the order of time.
 pub(super) fn sentences(scene: Scene<'_>, clock: Clock) -> Vec<String> {
     let mut absences = absences(scene, clock);
-    absences.small_code_sort_by_key(|absence| absence.began);
+    absences.sort_by_key(|absence| absence.began);
     let more = any_amount(cut_off(&mut absences, MAX_SHOWN).len(), "more time");
     let sentences = absences.iter().map(|absence| format!("Broker {} {}", absence.broker, absence.what_happened));
     sentences.chain(more.map(|times| format!("Brokers went away {times} (list --events)"))).collect()

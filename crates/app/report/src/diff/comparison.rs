@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use foldhash::HashMap;
 use kafkascope_base::duration::Duration;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units::amount;
 
 use super::client::Client;
@@ -50,13 +49,13 @@ impl<'s> Comparison<'s> {
                 subjects.push((Subject::Part(kind, name), fact::compare([old, new], [Period::default(); 2])));
             }
         }
-        subjects.small_code_sort_by_key(|(subject, outcome)| {
+        subjects.sort_by_cached_key(|(subject, outcome)| {
             let (is_broker, bytes) =
                 if let Subject::Client(_, [_, now]) = subject { order(now) } else { (false, Reverse(u64::MAX)) };
             (outcome.changes.is_empty(), is_broker, outcome.changes.first().map(Change::rank), bytes)
         });
         for clients in &mut unmatched {
-            clients.small_code_sort_by_key(|instances| order(instances));
+            clients.sort_by_cached_key(|instances| order(instances));
         }
         Self { snapshots, subjects, unmatched, findings }
     }

@@ -5,7 +5,6 @@ use std::hash::Hash;
 use std::sync::Arc;
 
 use foldhash::HashSet;
-use kafkascope_base::sort::SmallCodeSort;
 
 use super::value::{Item, Period, Reading, Unit, Value, distance};
 
@@ -169,7 +168,7 @@ pub(super) fn compare(facts: [&Facts; 2], periods: [Period; 2]) -> Outcome {
             outcome.changes.push(Change { kind: *kind, name, label, unit: *unit, readings, size });
         }
     }
-    outcome.changes.small_code_sort_by_key(Change::rank);
+    outcome.changes.sort_by_key(Change::rank);
     outcome
 }
 

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::duration::Duration;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_findings::{Finding, Severity};
 use kafkascope_models::observation::Symbols;
 
@@ -66,7 +65,7 @@ pub(super) fn compare<'s>(
         };
         changes.push(FindingChange { name, sides, is_certain });
     }
-    changes.small_code_sort_by_key(|change| {
+    changes.sort_by_key(|change| {
         let weight = |finding: &Finding| (finding.severity, finding.caused_by.is_none());
         let [before, after] = change.sides.map(|side| side.map(weight));
         Reverse((before.max(after), after))

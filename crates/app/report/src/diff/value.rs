@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kafkascope_base::percentile::{rank, value_at_rank};
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_models::model::Times;
 
 /// What a capture shows of a fact. Those of several instances can be added up.
@@ -230,7 +229,7 @@ impl Value {
 }
 
 fn values_at_ranks(mut histogram: Vec<(f64, u64)>, ranks: [u64; 3]) -> [f64; 3] {
-    histogram.small_code_sort_by(|(one, _), (other, _)| one.total_cmp(other));
+    histogram.sort_by(|(one, _), (other, _)| one.total_cmp(other));
     ranks.map(|rank| value_at_rank(histogram.iter().copied(), rank).unwrap_or(0.0))
 }
 

@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 use std::io;
 
 use askama::Template;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::counted;
 use kafkascope_document::{self as document, Table};
@@ -311,7 +310,7 @@ fn add_messages<'p>(
     let mut report = CitedReport { citations: &citations, options, found: Cited::default() };
     pipeline::run(replay.messages(citations.keys().copied())?, &mut report)?;
     let mut found = report.found.0;
-    found.small_code_sort_by_key(|(citation, _)| (citation.position, citation.finding));
+    found.sort_by_key(|(citation, _)| (citation.position, citation.finding));
     for (citation, section) in found {
         if let (Some(rest), Some(entry)) = (room.checked_sub(section.size()), entries.get_mut(citation.finding)) {
             room = rest;

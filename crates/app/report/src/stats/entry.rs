@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use kafkascope_base::bounded;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_document::{Cell, Row};
 
 /// The name of the row that sums up the further keys.
@@ -22,7 +21,7 @@ impl<'a, K, V> Entry<'a, K, V> {
         weight: impl Fn(&V) -> W,
     ) -> Vec<Self> {
         let mut rows: Vec<_> = map.rows().collect();
-        rows.small_code_sort_by_key(|(_, stats)| Reverse(weight(stats)));
+        rows.sort_by_cached_key(|(_, stats)| Reverse(weight(stats)));
         Self::in_order(rows, map.others())
     }
 

@@ -7,7 +7,6 @@ mod pass;
 use std::cmp::Reverse;
 
 use foldhash::HashMap;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_document::{Cell, Columns, Counted, Heading, Table};
 use kafkascope_formats::grouping::{Grouped, Grouping, RowTopic, Subject};
 use kafkascope_models::model::{Lag, LagScope};
@@ -77,7 +76,7 @@ impl LagQuery {
         let lags = self.lags_of_rows(grouped, source);
         let mut rows = grouped.ranked_rows();
         if let Some(order) = self.order {
-            rows.small_code_sort_by_key(|row| Reverse(lags.get(row).and_then(|lag| order.figure(*lag))));
+            rows.sort_by_cached_key(|row| Reverse(lags.get(row).and_then(|lag| order.figure(*lag))));
         }
         let total = rows.len();
         rows.truncate(top);

@@ -6,7 +6,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use crate::record_schemas::registry::Registry;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units::counted;
 
 use super::ValueRemark;
@@ -367,7 +366,7 @@ impl Problem {
 
     fn text(mut self, what: &str, why: &str) -> String {
         const MAX_NAMES: usize = 5;
-        self.schemas.small_code_sort_by(|first, second| (first.len(), first).cmp(&(second.len(), second)));
+        self.schemas.sort_by(|first, second| (first.len(), first).cmp(&(second.len(), second)));
         self.schemas.dedup();
         let (named, others) = self.schemas.split_at(self.schemas.len().min(MAX_NAMES));
         let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };

@@ -11,7 +11,6 @@ mod stream;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use kafkascope_base::sort::SmallCodeSort;
 use serde_json::Value;
 
 use self::batches::{Codecs, records};
@@ -52,7 +51,7 @@ impl Converter<'_> {
             instance.tagged.extend(self.tagged_field(field, object)?);
         }
         instance.tagged.extend(objects(object, "_unknownTaggedFields", unknown_tag)?);
-        instance.tagged.small_code_sort_by_key(Tagged::tag);
+        instance.tagged.sort_by_key(Tagged::tag);
         Ok(instance)
     }
 

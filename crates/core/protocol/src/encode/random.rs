@@ -1,8 +1,6 @@
 //! Random instances for tests, with typical edge cases: nulls, empty and long strings, multi-byte characters, extreme
 //! numbers, unknown tagged fields.
 
-use kafkascope_base::sort::SmallCodeSort;
-
 use super::minimal::predates_batches;
 use super::write::{Header, frame};
 use super::{Datum, Instance, Record, RecordBatch, Tagged};
@@ -82,7 +80,7 @@ impl<F: FnMut() -> u64> Generator<'_, F> {
                 }
             }
         }
-        tagged.small_code_sort_by_key(Tagged::tag);
+        tagged.sort_by_key(Tagged::tag);
         tagged.dedup_by_key(|one| one.tag());
         tagged
     }

@@ -9,7 +9,6 @@ use std::fmt;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::text::escaped;
 use kafkascope_base::units::counted;
 use kafkascope_base::{saved_text, small_file};
@@ -185,7 +184,7 @@ impl SavedRegistry {
             .iter()
             .flat_map(|(id, contexts)| contexts.iter().map(move |(context, entry)| (id, context, entry)))
             .collect();
-        entries.small_code_sort_by_key(|(id, context, _)| match id {
+        entries.sort_by_key(|(id, context, _)| match id {
             SchemaId::Guid(guid) => (context.is_empty(), None, *context, *guid),
             SchemaId::Number(number) => (context.is_empty(), Some(*number), *context, [0; 16]),
         });

@@ -2,7 +2,6 @@
 
 use std::ops::Range;
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units::byte_count;
 
 use super::Repair;
@@ -242,7 +241,7 @@ pub(super) fn differences<'d>(
             found.push(Difference { key: *key, field: column.field, read, meant, first });
         }
     }
-    found.small_code_sort_by_key(Difference::order);
+    found.sort_by_key(Difference::order);
     found
 }
 

@@ -2,7 +2,6 @@
 
 use arrayvec::ArrayVec;
 use foldhash::HashSet;
-use kafkascope_base::sort::SmallCodeSort;
 
 use super::choice::PLAUSIBLE;
 use super::deviation::{Deviation, Habit, Reach, Shape, UNUSUAL};
@@ -79,7 +78,7 @@ pub(super) fn search<'b, 'p>(
     }
     let Search { mut fits, best, .. } = search;
     fits.retain(|fit| fit.cost <= best.saturating_add(PLAUSIBLE));
-    fits.small_code_sort_by_key(|fit| (fit.cost, fit.prior));
+    fits.sort_by_key(|fit| (fit.cost, fit.prior));
     Some(fits)
 }
 

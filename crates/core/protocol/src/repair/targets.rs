@@ -1,7 +1,6 @@
 //! What is searched: a message or a payload in it, with its other versions. The decoder confirms each repair.
 
 use arrayvec::ArrayVec;
-use kafkascope_base::sort::SmallCodeSort;
 
 use super::choice::Candidates;
 use super::deviation::{Content, UNUSUAL};
@@ -68,7 +67,7 @@ pub(super) fn in_payload<'p>(
     let mut found = repairs(Naming { target, path: &payload.path, ..naming }, &others, fuel)?;
     if has_version {
         found.repairs.extend(missing_version(catalog, payload, Target { start, ..target }, fuel));
-        found.repairs.small_code_sort_by_key(|repair| repair.cost);
+        found.repairs.sort_by_key(|repair| repair.cost);
     }
     found.repairs.retain_mut(|repair| {
         if let Some(versions) = repair.versions.take() {

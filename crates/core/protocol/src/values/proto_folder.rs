@@ -8,7 +8,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use crate::record_schemas::proto::{Definitions, message_names};
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::small_file;
-use kafkascope_base::sort::SmallCodeSort;
 
 use super::RecordSchema;
 use crate::protocol::Plan;
@@ -68,7 +67,7 @@ impl Index {
         let paths = fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path());
         let mut paths: Vec<_> =
             paths.filter(|it| it.extension().is_some_and(|it| it == "proto") && it.is_file()).collect();
-        paths.small_code_sort_by(Ord::cmp);
+        paths.sort();
         let (mut index, mut texts, mut size) = (Self::default(), HashSet::default(), 0);
         for path in paths.into_iter().take(MAX_FILES) {
             let Ok(text) = small_file::read_text(&path) else { continue };

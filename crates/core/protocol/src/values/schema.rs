@@ -9,7 +9,6 @@ use crate::record_schemas::avro;
 use crate::record_schemas::connect::Outline;
 use crate::record_schemas::proto::Definitions;
 use crate::record_schemas::registry::SchemaType;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::suggest::did_you_mean;
 
 use super::avro_plan::{self, AvroPlan};
@@ -262,7 +261,7 @@ fn own_messages(definitions: &Definitions) -> Vec<usize> {
         own.extend(inner.filter(|index| seen.insert(*index)));
         next += 1;
     }
-    own.small_code_sort_by_key(|index| definitions.messages.get(*index).map(|message| &message.name));
+    own.sort_by_key(|index| definitions.messages.get(*index).map(|message| &message.name));
     own
 }
 

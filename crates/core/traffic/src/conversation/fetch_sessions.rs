@@ -4,7 +4,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashSet};
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_protocol::dissect::{MessageLayout, TopicId, TopicNames, Value, topic_name};
 use kafkascope_protocol::protocol::Catalog;
 
@@ -119,7 +118,7 @@ impl FetchSessions {
     }
 
     fn list(&mut self, mut list: Box<[Key]>, names: &TopicNames) -> Option<u16> {
-        list.small_code_sort_by_key(Key::clone);
+        list.sort();
         if !self.lists.contains_key(&list) && self.lists.len() < MAX_LISTS {
             let id = |key: &Key| if let Key::Id(id) = key { Some(*id) } else { None };
             let name = |key: &Key| if let Key::Name(name) = key { Some(name.clone()) } else { None };

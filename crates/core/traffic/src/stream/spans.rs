@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use foldhash::{HashMap, HashSet};
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 
 /// Of connections, and of pairs of files.
@@ -103,7 +102,7 @@ impl Spans {
         let mut seams = self.seams_shown_by_connections();
         seams.extend(self.seams_shown_by_times(&seams));
         // From the last file backwards, so that the end of a span reaches its first file.
-        seams.small_code_sort_by_key(|seam| Reverse((self.file(seam.earlier), *seam)));
+        seams.sort_by_key(|seam| Reverse((self.file(seam.earlier), *seam)));
         for seam in seams {
             if let Some(later) = self.file(seam.later) {
                 self.packet(seam.earlier, later.last);

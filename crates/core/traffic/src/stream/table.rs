@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use foldhash::HashMap;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 
 use super::flow::{Endpoint, Flow, Key};
@@ -207,7 +206,7 @@ impl Reassembler {
         let mut ended: Vec<_> = flows
             .filter_map(|(slot, flow)| Some((self.watcher.spans.end_of(flow.witnesses)?, flow.id(), slot)))
             .collect();
-        ended.small_code_sort_by_key(|&(end, id, slot)| (end, id.0 == 0, id, slot));
+        ended.sort_by_key(|&(end, id, slot)| (end, id.0 == 0, id, slot));
         for (end, _, slot) in ended {
             self.now.1 = end;
             set_time(sink, end);

@@ -19,7 +19,6 @@ use std::sync::Arc;
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::bounded::Table;
 use kafkascope_base::duration::Duration;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 use kafkascope_pipeline::Limit;
 use kafkascope_query::exchange::Exchange;
@@ -92,7 +91,7 @@ impl Connections {
                     || (has_failed && hosts.contains(&connection.client.ip()) && is_selected_time(connection.opened()))
             });
         }
-        connections.small_code_sort_by_key(|connection| (connection.opened(), connection.number, connection.client));
+        connections.sort_by_key(|connection| (connection.opened(), connection.number, connection.client));
         connections
     }
 

@@ -26,7 +26,6 @@ mod rejected_commits;
 use foldhash::HashMap;
 use kafkascope_base::bounded::Table;
 use kafkascope_base::measured::Measured;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_traffic::conversation::ConnectionEvent;
@@ -189,7 +188,7 @@ impl Groups {
     pub fn assignments(&self) -> Vec<(&Member, &Assignments)> {
         let members = self.members.all().iter();
         let mut all: Vec<_> = members.filter_map(|member| Some((member, member.assignments.as_deref()?))).collect();
-        all.small_code_sort_by_key(|(_, assignments)| assignments.first_message());
+        all.sort_by_cached_key(|(_, assignments)| assignments.first_message());
         all
     }
 

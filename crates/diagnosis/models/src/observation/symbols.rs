@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 use kafkascope_base::bounded::Names;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::text::display_text;
 use kafkascope_protocol::dissect::{
     ClusterKey, Inference, Inferences, Lifetime, Topic, TopicId, TopicNames, topic_name, uuid_of, uuid_text,
@@ -380,7 +379,7 @@ impl Symbols {
     /// The first of some partitions, escaped: `orders[0,1], payments[4] and 12 more`.
     pub fn places(&self, mut places: Vec<super::Place>) -> String {
         const SHOWN: usize = 8;
-        places.small_code_sort_by_key(|(topic, number)| (self.bytes(*topic), *topic, *number));
+        places.sort_by_key(|(topic, number)| (self.bytes(*topic), *topic, *number));
         places.dedup();
         let more = places.split_off(places.len().min(SHOWN)).len();
         let topics = places.chunk_by(|one, other| one.0 == other.0).filter_map(|places| {

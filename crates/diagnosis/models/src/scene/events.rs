@@ -12,7 +12,6 @@ mod network;
 mod partitions;
 mod timeline;
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::Filter;
 
@@ -44,7 +43,7 @@ pub fn story(
             event.is_notable = false;
         }
     }
-    events.small_code_sort_by_key(|event| event.time);
+    events.sort_by_key(|event| event.time);
     events
 }
 

@@ -2,7 +2,6 @@
 //!
 //! Their encoding is valid and canonical, but their values make no sense to a broker.
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_protocol::encode::{
     Datum, Header, Instance, LegacyMessage, Record, RecordBatch, Tagged, frame, newest_magic,
 };
@@ -68,7 +67,7 @@ impl Edges<'_> {
         if self.plan.tagged_field(of, UNKNOWN_TAG).is_none() && !of.refuses_tag(UNKNOWN_TAG) {
             tagged.push(unknown_tag());
         }
-        tagged.small_code_sort_by_key(Tagged::tag);
+        tagged.sort_by_key(Tagged::tag);
         tagged
     }
 

@@ -2,7 +2,6 @@
 //!
 //! All start from the example with every field filled, in which no two values are equal.
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_protocol::encode::precision::WITNESS;
 use kafkascope_protocol::encode::{Datum, ExampleFields, Header, Instance, Tagged, example, frame};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Enumeration, Field, Plan, Side, Struct, Type};
@@ -157,7 +156,7 @@ impl Editor<'_> {
         let is_unknown = self.plan.tagged_field(of, UNKNOWN_TAG).is_none() && !of.refuses_tag(UNKNOWN_TAG);
         if self.trap == Trap::UnknownTags && of.flexible && is_unknown {
             instance.tagged.push(unknown_tag());
-            instance.tagged.small_code_sort_by_key(Tagged::tag);
+            instance.tagged.sort_by_key(Tagged::tag);
         }
     }
 

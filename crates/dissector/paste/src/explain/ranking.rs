@@ -15,7 +15,6 @@ pub(super) mod split;
 
 use std::cmp::Reverse;
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_protocol::protocol::Catalog;
 
 pub(super) use self::decision::{Certainty, Decision};
@@ -155,7 +154,7 @@ pub(super) fn rank<'p>(
 ) -> Vec<Ranked<'p>> {
     let mut ranked: Vec<_> = readings.into_iter().map(|reading| (reading, sample(catalog, &reading, bytes))).collect();
     let mut sampled: Vec<&mut Ranked<'_>> = ranked.iter_mut().filter(|(_, score)| score.is_sample).collect();
-    sampled.small_code_sort_by_key(|ranked| {
+    sampled.sort_by_cached_key(|ranked| {
         let (reading, score) = &**ranked;
         Reverse((Kind::of(ranked), reading.form == Form::Complete, score.bits))
     });
@@ -216,7 +215,7 @@ fn fits_without_size((reading, score): &Ranked<'_>) -> bool {
 }
 
 fn in_order(mut ranked: Vec<Ranked<'_>>) -> Vec<Ranked<'_>> {
-    ranked.small_code_sort_by_key(|ranked| Reverse(Rank::of(ranked)));
+    ranked.sort_by_cached_key(|ranked| Reverse(Rank::of(ranked)));
     ranked
 }
 

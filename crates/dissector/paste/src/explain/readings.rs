@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_protocol::dissect::{
     LayoutMatch, MessageLayout, PayloadVersion, RequestHead, ResponseLayouts, fit_request, fit_response, payload_plan,
     payload_version,
@@ -426,7 +425,7 @@ pub(super) fn responses<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], framing
         ))
     });
     let mut readings: Vec<_> = readings.collect();
-    readings.small_code_sort_by_key(|(key, version, _)| (*key, *version));
+    readings.sort_by_key(|(key, version, _)| (*key, *version));
     readings.into_iter().map(|(.., reading)| reading).collect()
 }
 

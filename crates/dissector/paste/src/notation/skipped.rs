@@ -6,8 +6,6 @@
 use std::fmt;
 use std::ops::{Range, RangeInclusive};
 
-use kafkascope_base::sort::SmallCodeSort;
-
 use super::row::{margin, timestamps_len};
 use super::text::{is_space, lines, slice, suffix};
 
@@ -62,7 +60,7 @@ impl fmt::Display for Skipped {
 
 /// The starts of the unread lines, or parts of lines, that look like bytes, in order.
 pub(super) fn unread_data(text: &str, mut source: Source) -> Vec<usize> {
-    source.small_code_sort_by_key(|range| range.start);
+    source.sort_by_key(|range| range.start);
     source.push(text.len()..text.len());
     let mut found = Vec::new();
     let mut read_to = 0;

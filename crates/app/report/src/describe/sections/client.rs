@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use kafkascope_base::duration::Duration;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units::amount;
 use kafkascope_document::Section;
 use kafkascope_models::model::{Admission, Lane, Subject, short_commits};
@@ -318,7 +317,7 @@ fn looked_up(facts: &Facts<'_>, client: &Profile<'_>) -> String {
 /// The requests of a client that is neither a producer nor a consumer, those with errors first.
 fn requests(facts: &Facts<'_>, client: &Profile<'_>) -> String {
     let mut apis: Vec<_> = client.activity.calls.iter().filter(|calls| calls.requests > 0).collect();
-    apis.small_code_sort_by_key(|calls| Reverse((calls.failed_requests() > 0, calls.requests)));
+    apis.sort_by_key(|calls| Reverse((calls.failed_requests() > 0, calls.requests)));
     let texts = apis.iter().map(|calls| {
         let failed =
             counted(calls.failed_requests(), "failed").map(|failed| format!(" ({failed})")).unwrap_or_default();

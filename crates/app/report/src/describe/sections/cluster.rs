@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use foldhash::HashSet;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::amount;
 use kafkascope_document::Section;
@@ -84,7 +83,7 @@ fn section(facts: &Facts<'_>, cluster: &Cluster, followers: &[Follower]) -> Opti
     let mut followers: Vec<_> =
         followers.iter().filter(|follower| cluster_of(facts, follower) == Some(cluster.key)).collect();
     followers.retain(|follower| shows_healthy || follower.stands_out() || !follower.behind.is_empty());
-    followers.small_code_sort_by_key(|follower| Reverse((follower.stands_out(), follower.lag)));
+    followers.sort_by_cached_key(|follower| Reverse((follower.stands_out(), follower.lag)));
     let more = counted(cut_off(&mut followers, limit).len() as u64, "more");
     section.add_all("followers", followers.iter().map(|follower| follower_line(facts, follower)).chain(more));
 

@@ -6,7 +6,6 @@ use std::fmt::Display;
 use std::net::SocketAddr;
 
 use kafkascope_base::duration::Duration;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units::{self, amount};
 use kafkascope_document::{Counted, Section};
 use kafkascope_models::scene::{Encrypted, Pause, Traffic};
@@ -57,7 +56,7 @@ pub(in crate::describe) fn section(facts: &Facts<'_>) -> Section {
 
 fn slowest_first<A>(by_address: &BTreeMap<A, Traffic>) -> impl Iterator<Item = (&A, &Traffic)> {
     let mut all: Vec<_> = by_address.iter().collect();
-    all.small_code_sort_by_key(|(_, traffic)| Reverse(traffic.longest_wait));
+    all.sort_by_key(|(_, traffic)| Reverse(traffic.longest_wait));
     all.into_iter()
 }
 

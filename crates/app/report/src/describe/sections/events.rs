@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 
 use foldhash::HashSet;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_document::Section;
 use kafkascope_models::model::{Peers, Subject, address_of};
 use kafkascope_models::observation::{Client, EventType};
@@ -82,9 +81,9 @@ fn lines(facts: &Facts<'_>, mut events: Vec<&StoryEvent>, owner: Option<Client>)
     }
     let limit = if facts.is_brief() { MAX_BRIEF_LINES } else { MAX_LINES };
     let mut folds = fold(&events, limit);
-    folds.small_code_sort_by_key(|fold| (!fold.first.is_notable, is_of_connection(fold.first)));
+    folds.sort_by_key(|fold| (!fold.first.is_notable, is_of_connection(fold.first)));
     let has_more = !cut_off(&mut folds, limit).is_empty();
-    folds.small_code_sort_by_key(|fold| fold.first.time);
+    folds.sort_by_key(|fold| fold.first.time);
     let more = has_more.then(|| "more in list --events".to_owned());
     folds.iter().map(|fold| line(facts, fold, owner)).chain(more).collect()
 }

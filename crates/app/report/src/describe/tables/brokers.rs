@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use foldhash::HashSet;
 use kafkascope_base::duration::Duration;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::table::Align;
 use kafkascope_base::time::Time;
 use kafkascope_document::{Columns, Link, Phrase, Row, Scope, Style, Table};
@@ -60,7 +59,7 @@ pub(in crate::describe) fn table(facts: &Facts<'_>) -> Table {
     let (unidentified, mut rows): (Vec<_>, Vec<_>) = rows(facts).into_iter().partition(BrokerRow::may_repeat_another);
     let limit = facts.limit(MAX_ROWS);
     if rows.len() > limit {
-        rows.small_code_sort_by_key(|row| {
+        rows.sort_by_cached_key(|row| {
             let is_unusual = row.unreachable_since.is_some() || nodes::unusual_state(&row.node).is_some();
             Reverse((facts.selection.has_node(&row.node), row.is_marked, is_unusual, row.node.requests))
         });

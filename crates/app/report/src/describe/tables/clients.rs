@@ -6,7 +6,6 @@ mod details;
 use std::cmp::Reverse;
 
 use foldhash::HashSet;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_document::{Cell, Columns, Phrase, Row, Style, Table};
 use kafkascope_models::model::{Calls, Fate, Subject};
 use kafkascope_models::scene::{Count, Motion, Profile, Records};
@@ -54,7 +53,7 @@ fn columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, ClientRow<'a>> {
 pub(in crate::describe) fn table(facts: &Facts<'_>) -> Table {
     let focus = facts.focus_on_flows();
     let mut rows = Candidates::new(facts).rows;
-    rows.small_code_sort_by_key(|row| {
+    rows.sort_by_cached_key(|row| {
         let is_chosen = focus.is_some_and(|focus| focus.clients.contains(&row.client.instance));
         (!row.is_marked, !is_chosen, row.motion, Reverse(row.client.activity.bytes()))
     });

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use foldhash::HashSet;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::table::Align;
 use kafkascope_document::{Columns, Link, NextRecord, Phrase, Row, Scope, Style, Table};
 use kafkascope_models::model::{Leadership, Subject};
@@ -109,7 +108,7 @@ pub(in crate::describe) fn table(facts: &Facts<'_>) -> Table {
     let topics = listed_topics(facts);
     let by_name = |place @ (topic, _): Place| (facts.names.bytes(topic), place);
     let mut candidates = candidates(facts, &topics);
-    candidates.small_code_sort_by_key(|partition| {
+    candidates.sort_by_cached_key(|partition| {
         (partition.state.urgency(), Reverse(partition.written), by_name(partition.place))
     });
 
@@ -129,7 +128,7 @@ pub(in crate::describe) fn table(facts: &Facts<'_>) -> Table {
             ..first
         }));
     }
-    rows.small_code_sort_by_key(|row| by_name(row.place()));
+    rows.sort_by_cached_key(|row| by_name(row.place()));
 
     let columns = Columns::nested(partition_columns(facts), reader_columns(facts));
     let mut table = columns.table_with("Partitions", &rows, |row| row.annotate(facts));

@@ -1,7 +1,6 @@
 //! The table of topics: what is written, fetched and committed. A topic has a row for each of its readers.
 
 use kafkascope_base::measured::{Bound, Measured};
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::table::Align;
 use kafkascope_document::{Cell, Column, Columns, Phrase, Row, Style, Table};
 use kafkascope_models::model::Subject;
@@ -139,7 +138,7 @@ pub(in crate::describe) fn table(facts: &Facts<'_>) -> Table {
 fn rows_of_topic<'a>(facts: &Facts<'_>, RankedTopic { flow, state }: RankedTopic<'a>) -> Vec<TopicRow<'a>> {
     let mut readers: Vec<_> =
         flow.readers.iter().map(|reader| (State::of_reader(facts, flow, reader), reader)).collect();
-    readers.small_code_sort_by_key(|(state, reader)| (!is_chosen_reader(facts, reader), *state));
+    readers.sort_by_cached_key(|(state, reader)| (!is_chosen_reader(facts, reader), *state));
     let left_out = cut_off(&mut readers, facts.limit(MAX_READERS));
 
     let mut rows = Vec::new();

@@ -1,7 +1,6 @@
 //! Lays out a diagram with three columns of boxes: producers, topics and consumers.
 
 use askama::Template;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units::amount;
 use kafkascope_formats::shorten::ShortNames;
 
@@ -80,7 +79,7 @@ impl Diagram {
         let omitted_topics = cut_off(&mut bundles, MAX_ROWS).iter().map(|bundle| bundle.topics.len()).sum();
         // Topics of one consumer stand together, so that fewer lines cross.
         let first_name = |links: &Links| links.keys().next().cloned();
-        bundles.small_code_sort_by_key(|bundle| {
+        bundles.sort_by_cached_key(|bundle| {
             (!bundle.is_marked, first_name(&bundle.consumers), first_name(&bundle.producers))
         });
 

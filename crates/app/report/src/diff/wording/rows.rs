@@ -1,6 +1,5 @@
 //! The row of each difference: its label, its values before and after, and a remark.
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units::brief;
 use kafkascope_models::model::Library;
 use kafkascope_pages::diff::page::Row;
@@ -123,7 +122,7 @@ impl CellStyle<'_> {
         if items.len() > self.max_values
             && let Reading::Set(other_side) = other_side
         {
-            items.small_code_sort_by_key(|(key, _)| other_side.contains(key));
+            items.sort_by_cached_key(|(key, _)| other_side.contains(key));
         }
         let texts = items.iter().map(|(_, (text, _))| settings::value_as(self.label, text.clone()) + self.suffix);
         listed(texts, self.max_values)

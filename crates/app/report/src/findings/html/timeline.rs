@@ -1,7 +1,6 @@
 //! Requests, delay and errors over time, with the periods of events and findings.
 
 use askama::Template;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, counted};
 use kafkascope_formats::time_format::interval_label;
@@ -174,7 +173,7 @@ fn plot(scale: Scale, intervals: &Table<i64, Interval>, &(name, class, value, te
 fn marks<'a>(scale: Scale, periods: impl Iterator<Item = &'a Period>, zone: &Zone) -> Vec<Mark> {
     const MIN_WIDTH: i128 = 40;
     let mut periods: Vec<&Period> = periods.collect();
-    periods.small_code_sort_by_key(|period| period.times);
+    periods.sort_by_key(|period| period.times);
     let mark = |(start, end): (Time, Time), period: &Period, text: &str| {
         let x = scale.position(start).min(WHOLE - MIN_WIDTH);
         Mark {

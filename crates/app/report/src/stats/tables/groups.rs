@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_document::{Cell, Columns, Counted, Table};
 use kafkascope_models::model::{Cause, Group, Rebalance};
 use kafkascope_models::observation::{Client, Symbol};
@@ -16,7 +15,7 @@ pub(in crate::stats) const LAG_LEGEND: &str = "Lag counts offsets from the last 
 pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     let models = source.models;
     let mut groups: Vec<_> = models.groups.all().filter(|(_, group)| group.is_selected).collect();
-    groups.small_code_sort_by_key(|(_, group)| Reverse(group.captured_rebalances()));
+    groups.sort_by_cached_key(|(_, group)| Reverse(group.captured_rebalances()));
     let durations = models.groups.rebalance_durations();
     let rows = Entry::in_order(groups, models.groups.others().filter(|group| group.is_selected));
     let lags = models.partitions.group_lags(|topic| models.is_gone(topic));
@@ -41,7 +40,7 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
 
 pub(in crate::stats) fn rebalances(source: &Source<'_, '_>) -> Table {
     let mut rows: Vec<_> = source.models.groups.rebalances().filter(|rebalance| rebalance.is_selected).collect();
-    rows.small_code_sort_by_key(|rebalance| rebalance.start());
+    rows.sort_by_key(|rebalance| rebalance.start());
     let client_id = |client| if let Client::Id(id) = client { Some(source.name(id)) } else { None };
 
     let mut columns = Columns::<&Rebalance>::new(Counted::AllMessages, source.filtering());

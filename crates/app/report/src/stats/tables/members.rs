@@ -2,7 +2,6 @@
 
 use foldhash::HashMap;
 use kafkascope_base::measured::Measured;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_document::{Cell, Columns, Counted, Table};
 use kafkascope_models::model::{Membership, Models, sum_of_lags};
 use kafkascope_models::observation::Place;
@@ -41,7 +40,7 @@ fn rows(models: &Models) -> Vec<MemberRow<'_>> {
         owned.entry((owner.group, owner.member)).or_default().push(place);
     }
     let mut members: Vec<&Membership> = models.groups.memberships().filter(|member| member.is_selected).collect();
-    members.small_code_sort_by_key(|member| models.names.bytes(member.group));
+    members.sort_by_key(|member| models.names.bytes(member.group));
 
     let mut rows = Vec::new();
     for member in members {

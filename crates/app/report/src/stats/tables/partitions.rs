@@ -2,7 +2,6 @@
 
 use foldhash::HashMap;
 use kafkascope_base::measured::Measured;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_document::{Cell, Columns, Counted, Row, Table};
 use kafkascope_models::model::{Consumers, Cursor, Models, Offset, Partition, PartitionLag};
 use kafkascope_models::observation::{Place, Symbol};
@@ -112,7 +111,7 @@ fn rows(models: &Models) -> Vec<PartitionRow<'_>> {
     let names = &models.names;
     let all = &models.partitions.partitions;
     let mut used: Vec<_> = all.rows().filter(|(_, partition)| partition.is_used).collect();
-    used.small_code_sort_by_key(|((topic, number), _)| {
+    used.sort_by_cached_key(|((topic, number), _)| {
         (names.bytes(*topic), names.cluster(*topic), names.generation(*topic), *number)
     });
 

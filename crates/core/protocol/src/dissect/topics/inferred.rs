@@ -6,7 +6,6 @@ use std::fmt;
 use std::sync::{Arc, LazyLock};
 
 use foldhash::HashMap;
-use kafkascope_base::sort::SmallCodeSort;
 
 use super::{ClusterKey, Topic, TopicId, TopicNames, room, uuid_text};
 
@@ -106,7 +105,7 @@ impl TopicNames {
     pub fn inferred(&self) -> Vec<Inference> {
         let all = self.found().into_iter().flat_map(|found| found.by_id.values());
         let mut valid: Vec<Inference> = all.filter(|inference| self.known(inference.id).is_none()).cloned().collect();
-        valid.small_code_sort_by_key(|inference| (inference.name.clone(), inference.id));
+        valid.sort_by_cached_key(|inference| (inference.name.clone(), inference.id));
         valid
     }
 

@@ -1,8 +1,6 @@
 //! Encodes JSON element by element. An [`Instance`](crate::encode::Instance) of a whole message would take many times
 //! its size, so only single values are converted.
 
-use kafkascope_base::sort::SmallCodeSort;
-
 use super::members::{Converted, objects};
 use super::{Converter, NOT_NULL, unknown_tag};
 use crate::encode::Tagged;
@@ -30,7 +28,7 @@ impl Converter<'_> {
             tagged.push(Tagged::Unknown(field.tag.unwrap_or_default(), inner.finish()));
         }
         tagged.extend(objects(object, "_unknownTaggedFields", unknown_tag)?);
-        tagged.small_code_sort_by_key(Tagged::tag);
+        tagged.sort_by_key(Tagged::tag);
         writer.end_struct(of, &tagged)
     }
 

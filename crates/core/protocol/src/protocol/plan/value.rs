@@ -5,7 +5,6 @@ use std::fmt::Write;
 use std::sync::OnceLock;
 
 pub use crate::record_schemas::logical::{Logical, Semantic};
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::text::{escaped, is_unsafe, one_line};
 
 use super::{Element, ElementId, Field, Plan, Skip, Struct, StructId, Type};
@@ -317,7 +316,7 @@ impl ValuePlanBuilder {
         for (index, field) in (0..).zip(&mut fields) {
             field.declared_index = index;
         }
-        fields.small_code_sort_by_key(|field| field.tag);
+        fields.sort_by_key(|field| field.tag);
         let Some(structure) = self.plan.structs.get_mut(id.0 as usize) else { return };
         structure.first = self.plan.fields.len() as u32;
         *(if structure.unordered { &mut structure.tagged } else { &mut structure.untagged }) = fields.len() as u32;
@@ -427,7 +426,7 @@ impl ValuePlanBuilder {
     ) -> Result<Type, String> {
         let symbols = symbols.map(|(number, name)| Ok((number, Self::name(name)?)));
         let mut symbols: Box<[_]> = symbols.collect::<Result<_, String>>()?;
-        symbols.small_code_sort_by_key(|(number, _)| *number);
+        symbols.sort_by_key(|(number, _)| *number);
         self.types.symbols.push(Symbols { name: Self::name(name)?, symbols });
         Ok(Type::Value(encoding, Logical::None, self.types.symbols.len() as u32 - 1))
     }

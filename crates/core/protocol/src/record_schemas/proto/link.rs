@@ -1,7 +1,6 @@
 //! Resolves the names in a set of files, and checks what the decoder relies on.
 
 use foldhash::{HashMap, HashMapExt as _, HashSet};
-use kafkascope_base::sort::SmallCodeSort;
 
 use super::descriptor::{self, ENCODING_DELIMITED, Features, LABEL_REPEATED, PRESENCE_IMPLICIT, TYPE_GROUP, path};
 use super::files::{Origin, Unit};
@@ -365,7 +364,7 @@ struct Context<'a> {
 /// Checks the entry of a map, and puts the key first.
 fn check_entry(entry: &mut Message) -> Result<(), String> {
     use FieldType::{Bytes, Double, Enum, Float, Group, Message};
-    entry.fields.small_code_sort_by_key(|field| field.number);
+    entry.fields.sort_by_key(|field| field.number);
     match entry.fields.as_slice() {
         [key @ Field { number: 1, is_repeated: false, .. }, Field { number: 2, is_repeated: false, .. }] => {
             if matches!(key.ty, Double | Float | Bytes | Enum(_) | Message(_) | Group(_)) {

@@ -1,7 +1,5 @@
 //! Ends the waits of connections that have fallen silent. Otherwise, only their next bytes would.
 
-use kafkascope_base::sort::SmallCodeSort;
-
 use super::{MessageAssembler, State};
 use crate::conversation::shared::MessageSink;
 use crate::conversation::undecided::Decision;
@@ -17,7 +15,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageAssembler<'p, S> {
         };
         let waiting = self.connections.iter().filter(|(_, state)| is_waiting(state));
         let mut waiting: Vec<ConnectionId> = waiting.map(|(id, _)| *id).collect();
-        waiting.small_code_sort_by_key(|id| *id);
+        waiting.sort_unstable();
         for id in waiting {
             let Some(state) = self.connections.get_mut(&id) else { continue };
             // A connection that doesn't look like Kafka yet may still turn out to be.

@@ -4,8 +4,6 @@
 
 use std::cmp::Reverse;
 
-use kafkascope_base::sort::SmallCodeSort;
-
 use super::Reassembler;
 
 impl Reassembler {
@@ -15,7 +13,7 @@ impl Reassembler {
     pub(crate) fn give_up_busiest(&mut self) {
         let flows = self.slots.iter_mut().filter_map(|slot| slot.flow.as_mut());
         let mut busy: Vec<_> = flows.filter_map(|flow| Some((flow.take_load()?, flow))).collect();
-        busy.small_code_sort_by_key(|(load, flow)| (Reverse(*load), flow.id()));
+        busy.sort_by_key(|(load, flow)| (Reverse(*load), flow.id()));
         let mut excess = busy.iter().map(|(load, _)| load).sum::<u64>().div_ceil(2);
         for (load, flow) in busy {
             if excess == 0 {

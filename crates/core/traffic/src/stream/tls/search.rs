@@ -15,7 +15,6 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::thread;
 
 use foldhash::HashSet;
-use kafkascope_base::sort::SmallCodeSort;
 
 use super::allowance::Allowance;
 use super::cipher::RecordCipher;
@@ -148,7 +147,7 @@ impl Searcher {
             wanted.iter().map(|wanted| Quest { wanted, cost: self.cost_of(wanted), found: OnceLock::new() }).collect();
         // In this order, the first ones are spread evenly, so the hosts that happen to come first don't decide for all.
         let mut order: Vec<_> = quests.iter().enumerate().collect();
-        order.small_code_sort_by_key(|(position, _)| position.reverse_bits());
+        order.sort_by_key(|(position, _)| position.reverse_bits());
         let (positions, queue): (Vec<_>, Vec<_>) = order.into_iter().unzip();
 
         let (tried, skipped) = queue.split_at(self.try_while_allowed(&queue));

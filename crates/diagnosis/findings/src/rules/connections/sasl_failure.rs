@@ -5,7 +5,6 @@
 
 mod explanation;
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_models::model::{RefusedLogin, Ticket};
 use kafkascope_models::observation::Symbol;
 
@@ -275,7 +274,7 @@ fn has_retries(times: &[Time]) -> bool {
 fn is_timed(times: &[Time]) -> bool {
     let mut intervals: Vec<Duration> =
         times.iter().zip(times.iter().skip(1)).map(|(earlier, later)| *later - *earlier).collect();
-    intervals.small_code_sort_by_key(|interval| *interval);
+    intervals.sort_unstable();
     let Some(&usual) = intervals.get(intervals.len() / 2) else { return false };
     let jitter = usual / TIMER_JITTER_DIVISOR;
     let punctual = intervals.iter().filter(|interval| (usual - jitter..=usual + jitter).contains(*interval)).count();

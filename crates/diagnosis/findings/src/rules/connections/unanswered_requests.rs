@@ -118,9 +118,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
 fn troubled_connections<'a>(cx: &Context<'a>) -> Vec<(&'a Connection, &'a Trouble)> {
     let of_kafka = cx.connectivity.connections().filter(|connection| connection.other_server.is_none());
     let mut troubled: Vec<_> = of_kafka.filter_map(|connection| Some((connection, connection.trouble()?))).collect();
-    troubled.small_code_sort_by_key(|(connection, _)| {
-        (connection.closed.is_none(), connection.closed.map(|(time, _)| time))
-    });
+    troubled.sort_by_key(|(connection, _)| (connection.closed.is_none(), connection.closed.map(|(time, _)| time)));
     troubled
 }
 

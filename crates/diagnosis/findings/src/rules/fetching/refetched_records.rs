@@ -90,7 +90,7 @@ fn by_client_and_group(cx: &Context<'_>) -> Ordered<(Instance, Option<Symbol>), 
     }
     for fetched in all.values_mut() {
         // One response can have the rewinds of several partitions.
-        fetched.rewinds.citations.small_code_sort_by_key(|citation| citation.message);
+        fetched.rewinds.citations.sort_by_key(|citation| citation.message);
         fetched.rewinds.citations.dedup_by_key(|citation| citation.message);
     }
     all

@@ -27,7 +27,7 @@ figures! {
 
 /// Puts cases into the order of their first messages, which decides among findings that are equally bad.
 pub(super) fn sort_by_first_message(cases: &mut Cases) {
-    cases.all.small_code_sort_by_key(|case| case.tally.citations.first().map(|citation| citation.message));
+    cases.all.sort_by_key(|case| case.tally.citations.first().map(|citation| citation.message));
 }
 
 /// The longest series of rebalances of a group.

@@ -74,7 +74,7 @@ fn state_assignors(cx: &Context<'_>, cases: &mut Cases) {
 
 fn unassigned_by_group(cx: &Context<'_>, min_idle: Duration) -> Ordered<Symbol, Unassigned> {
     let mut members = cx.groups.assignments();
-    members.small_code_sort_by_key(|(_, assignments)| assignments.empty().first());
+    members.sort_by_cached_key(|(_, assignments)| assignments.empty().first());
     let mut groups = Ordered::<Symbol, Unassigned>::default();
     for (member, assignments) in members {
         let idle = assignments.longest_idle();

@@ -8,7 +8,6 @@
 use std::ops::Range;
 
 use kafkascope_base::bounded::Recent;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::Span;
 use kafkascope_protocol::protocol::ApiKey;
@@ -199,7 +198,7 @@ impl Negotiation {
 
     fn learn_offers(&mut self, response: &Observation<'_>, step: &Step, violations: &mut Violations) {
         let mut offers = step.offers.clone();
-        offers.small_code_sort_by_key(|offer| (offer.api, offer.element));
+        offers.sort_by_key(|offer| (offer.api, offer.element));
         if offers.is_empty() {
             violations.add(EMPTY, response, None).describe(NoApis {});
         }

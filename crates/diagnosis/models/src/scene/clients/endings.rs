@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use kafkascope_base::duration::Duration;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_query::codes;
@@ -26,7 +25,7 @@ pub struct Ending<'m> {
 impl<'m> Profile<'m> {
     pub fn ending(&self) -> Ending<'m> {
         let mut latest_first: Vec<&Calls> = self.activity.calls.iter().filter(|calls| calls.requests > 0).collect();
-        latest_first.small_code_sort_by_key(|calls| Reverse(calls.last.message));
+        latest_first.sort_by_key(|calls| Reverse(calls.last.message));
         let work = latest_first.iter().copied().find(|calls| carries_records(calls.api));
 
         let mut since: Vec<&Calls> = latest_first.into_iter().take_while(|calls| !carries_records(calls.api)).collect();

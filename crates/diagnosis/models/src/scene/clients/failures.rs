@@ -2,7 +2,6 @@
 
 use foldhash::HashMap;
 use kafkascope_base::duration::Duration;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_query::codes::{
@@ -70,7 +69,7 @@ fn completed_logins(models: &Models) -> HashMap<Subject, Vec<Reference>> {
         }
     }
     for logins in by_client.values_mut() {
-        logins.small_code_sort_by_key(|login| login.message);
+        logins.sort_by_key(|login| login.message);
     }
     by_client
 }
@@ -157,7 +156,7 @@ impl<'m> Sightings<'m> {
             messages.entry(TopicKey::new(names, topic)).or_default().push(leadership.since());
         }
         for sightings in messages.values_mut() {
-            sightings.small_code_sort_by_key(|reference| reference.message);
+            sightings.sort_by_key(|reference| reference.message);
         }
         Self { names, messages }
     }

@@ -6,7 +6,6 @@
 use foldhash::HashMap;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::percentile::upper_percentile;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units::brief;
 
 use super::bottleneck::MIN_EXCHANGES;
@@ -158,7 +157,7 @@ fn add_unusual_times(what: &'static str, mut medians: Vec<Median>, outliers: &mu
     if medians.len() < MIN_PEERS {
         return;
     }
-    medians.small_code_sort_by_key(|median| median.time);
+    medians.sort_by_key(|median| median.time);
     let mut times: Vec<Duration> = medians.iter().map(|median| median.time).collect();
     let Some(usual) = upper_percentile(&mut times, 50) else { return };
     let threshold = MIN_OUTLIER.max(usual * OUTLIER_FACTOR);

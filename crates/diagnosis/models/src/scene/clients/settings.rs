@@ -7,7 +7,6 @@ use std::cmp::Reverse;
 
 use foldhash::HashMap;
 use kafkascope_base::duration::Duration;
-use kafkascope_base::sort::SmallCodeSort;
 
 use super::bottleneck::MIN_EXCHANGES;
 use super::profile::{Profile, Setting};
@@ -57,7 +56,7 @@ pub(crate) fn of(client: &Profile<'_>, offset_resets: &OffsetResets, names: &Sym
 fn stated_settings(client: &Profile<'_>, names: &Symbols) -> Vec<Setting> {
     let all = client.activity.settings.stated.iter();
     let mut faithful: Vec<&Stated> = all.filter(|stated| is_faithful(client, stated, names)).collect();
-    faithful.small_code_sort_by_key(|stated| (stated.name, Reverse(stated.requests)));
+    faithful.sort_by_key(|stated| (stated.name, Reverse(stated.requests)));
 
     let mut settings = Vec::new();
     for values in faithful.chunk_by(|one, other| one.name == other.name) {

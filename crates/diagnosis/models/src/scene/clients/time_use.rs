@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use kafkascope_base::duration::Duration;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_traffic::stream::Obstacle;
 
 use crate::model::{State, Totals};
@@ -108,13 +107,13 @@ impl TimeUse {
 
         // The parts that rounding down has left over go to the states with the largest remainders.
         let left_over = scale - shares.iter().map(|(_, share)| share).sum::<i64>();
-        shares.small_code_sort_by_key(|(state, _)| Reverse(scaled(*state) % total));
+        shares.sort_by_key(|(state, _)| Reverse(scaled(*state) % total));
         for (_, share) in shares.iter_mut().take(usize::try_from(left_over).unwrap_or(0)) {
             *share += 1;
         }
 
         shares.retain(|(_, share)| *share > 0);
-        shares.small_code_sort_by_key(|(state, _)| Reverse(self.get(*state)));
+        shares.sort_by_key(|(state, _)| Reverse(self.get(*state)));
         shares
     }
 }

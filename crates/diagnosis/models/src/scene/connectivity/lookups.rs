@@ -10,7 +10,6 @@ use foldhash::HashSet;
 use foldhash::fast::RandomState;
 use indexmap::IndexMap;
 use kafkascope_base::duration::Duration;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 
 use crate::model::{Cluster, Connection, DnsQuery, LookupRun, Models, Progress};
@@ -117,7 +116,7 @@ impl<'m> Search<'m> {
             }
         }
         for search in searches.values_mut() {
-            search.queries.small_code_sort_by_key(|query| (query.name.len(), query.is_ipv6));
+            search.queries.sort_by_key(|query| (query.name.len(), query.is_ipv6));
         }
         searches.into_values().collect()
     }

@@ -3,7 +3,6 @@
 use foldhash::fast::RandomState;
 use foldhash::{HashMap, HashSet};
 use indexmap::IndexSet;
-use kafkascope_base::sort::SmallCodeSort;
 
 use super::inflow::{Growth, Inflow, Periods};
 use super::outflow::Outflow;
@@ -108,7 +107,7 @@ fn inflows_by_topic<'a>(description: &'a Description<'a>, capture: Period) -> Or
         }
     }
     for inflows in topics.values_mut() {
-        inflows.small_code_sort_by_key(Inflow::number);
+        inflows.sort_by_key(Inflow::number);
     }
     topics
 }

@@ -2,7 +2,6 @@
 
 use kafkascope_base::duration::Duration;
 use kafkascope_base::measured::Measured;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 
 use super::inflow::Inflow;
@@ -94,7 +93,7 @@ impl<'a> Progress<'a> {
     /// Leaves out `stall` and the lags, which are derived from the result.
     pub(super) fn new(description: &Description<'_>, inflow: &Inflow<'a>, reader: &'a Reader<'a>) -> Self {
         let mut fetches: Vec<Point> = reader.fetches.readings().flat_map(|reading| reading.track.points()).collect();
-        fetches.small_code_sort_by_key(|point| point.time);
+        fetches.sort_by_key(|point| point.time);
         let last_position = last_answered(reader).and_then(|session| session.reading.next_offset());
         let handed_on = match reader.tenure {
             Some(tenure) if tenure.is_assigned() => end_of_tenure(description.models, tenure),

@@ -8,7 +8,6 @@ use std::net::SocketAddr;
 
 use foldhash::HashMap;
 use kafkascope_base::duration::Duration;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::ClusterKey;
 
@@ -205,7 +204,7 @@ fn last_crashes(nodes: &Nodes, outages: &[Outage]) -> HashMap<(ClusterKey, i64),
 }
 
 fn merge_overlaps(periods: &mut Vec<Period>) {
-    periods.small_code_sort_by_key(|period| (period.start, period.end));
+    periods.sort_by_key(|period| (period.start, period.end));
     for next in std::mem::take(periods) {
         match periods.last_mut() {
             Some(last) if next.start <= last.end => last.end = last.end.max(next.end),

@@ -1,7 +1,6 @@
 //! Whether the records of a partition add up: what was written to it, what the log lost, and what was read.
 
 use kafkascope_base::duration::Duration;
-use kafkascope_base::sort::SmallCodeSort;
 
 use super::attribution::Sources;
 use super::fetches::Fetches;
@@ -151,7 +150,7 @@ impl<'m> Account<'m> {
         if let Some(log) = log {
             count_duplicates(models, log, &fates, &mut writers);
         }
-        writers.small_code_sort_by_key(|written| written.instance);
+        writers.sort_by_key(|written| written.instance);
         let truncation = log.and_then(|log| log.truncation.as_deref());
         let lost = match truncation {
             Some(truncation) if truncation.is_doubtful => None,

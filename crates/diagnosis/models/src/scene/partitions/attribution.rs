@@ -1,7 +1,6 @@
 //! Whose fetches of a partition are whose. Fetches don't name a group, so commits and assignments decide.
 
 use foldhash::{HashMap, HashSet};
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_protocol::protocol::Side;
 
 use super::fetches::Fetches;
@@ -81,8 +80,7 @@ impl<'m> Sources<'m> {
         }
         let claims = self.claims();
         let sessions = &mut self.fetches.sessions;
-        sessions
-            .small_code_sort_by_key(|session| session.reading.first_response.map_or(u64::MAX, |first| first.message));
+        sessions.sort_by_key(|session| session.reading.first_response.map_or(u64::MAX, |first| first.message));
         let mut audience =
             Audience { covered: self.fetches.covered(), has_strangers: false, ambiguous_clients: HashSet::default() };
         for session in self.fetches.sessions {

@@ -2,7 +2,6 @@
 
 use kafkascope_base::duration::Duration;
 use kafkascope_base::measured::Measured;
-use kafkascope_base::sort::SmallCodeSort;
 
 use super::transactions::may_have_begun_elsewhere;
 use crate::model::{JournalEntry, Models, OpenTime};
@@ -36,7 +35,7 @@ pub fn listed_transactions(connectivity: &Connectivity<'_>) -> Vec<ListedTransac
             listed.push(ListedTransaction { open: open_time(models, &entry, position), entry });
         }
     }
-    listed.small_code_sort_by_key(|transaction| transaction.entry.first.time);
+    listed.sort_by_key(|transaction| transaction.entry.first.time);
     listed
 }
 

@@ -9,7 +9,6 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashSet};
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 use kafkascope_query::exchange::Exchange;
 use kafkascope_query::filter::{Extent, Field, Filter, StreamFacts};
@@ -170,7 +169,7 @@ impl Connections {
         }
         for aspect in Aspect::ALL {
             let mut moments: Vec<_> = stories.iter().filter_map(|story| Some((story.moment(aspect)?, story))).collect();
-            moments.small_code_sort_by_key(|(at, _)| *at);
+            moments.sort_by_key(|(at, _)| *at);
             for (at, story) in moments {
                 if filter.is_none_or(|filter| self.is_selected(filter, story, at.time)) {
                     tallies.add_happening(&story.happening(aspect, at, brokers));

@@ -6,7 +6,6 @@ use std::net::IpAddr;
 
 use foldhash::fast::RandomState;
 use indexmap::IndexMap;
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::amount;
 use kafkascope_protocol::protocol::ApiKey;
@@ -76,7 +75,7 @@ impl Arrangement<'_, '_> {
         let replication = take_replication(&mut parties);
         let mut parties = self.merge_alike(parties);
         parties.extend(replication);
-        parties.small_code_sort_by_key(Party::position);
+        parties.sort_by_key(Party::position);
         parties.into_iter().map(|party| self.section(party)).collect()
     }
 
@@ -87,7 +86,7 @@ impl Arrangement<'_, '_> {
             by_client.entry(key.client).or_default().push((key, tally));
         }
         let party = |(client, mut lines): (ClientNumber, Vec<(LineKey, Tally)>)| {
-            lines.small_code_sort_by_key(|(_, tally)| tally.first);
+            lines.sort_by_key(|(_, tally)| tally.first);
             let watched = self.activities.of(client).zip((self.watched_until)(client));
             let watch = watched.map(|(activity, until)| Watch { activity, until });
             let standing = Standing::of(&lines, watch, self.options.decoding.catalog);
@@ -175,7 +174,7 @@ impl Arrangement<'_, '_> {
         let brokers = party.lines.iter().flat_map(|(_, tally)| &tally.brokers).collect::<BTreeSet<_>>().len();
         let mut lines: Vec<Line> =
             party.lines.into_iter().map(|(key, tally)| self.line(key, tally, &party.clients, brokers)).collect();
-        lines.small_code_sort_by_key(|line| line.first.time);
+        lines.sort_by_key(|line| line.first.time);
         let hosts = hosts.into_iter().collect();
         Section { title, client_id, hosts, clients: clients.len() as u64, reasons: party.standing.reasons, lines }
     }

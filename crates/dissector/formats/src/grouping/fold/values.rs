@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units;
 use kafkascope_query::summary::outline::{Place, Sense};
 
@@ -151,7 +150,7 @@ impl Texts {
         let Distinct { counts, has_more, .. } = &self.distinct;
         let mut shown: Vec<&(Box<str>, u64)> = counts.iter().collect();
         if shown.len() > FEW || *has_more {
-            shown.small_code_sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+            shown.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
             shown.truncate(FEW - 1);
         }
         let mut items: Vec<String> = shown.iter().map(|(text, _)| describe(text)).collect();
@@ -309,7 +308,7 @@ impl Numbers {
     pub(super) fn move_places(&mut self, new: &dyn Fn(Place) -> Place) {
         for by_place in [&mut self.places, &mut self.standstills] {
             let mut in_order: Vec<(Place, Series)> = std::mem::take(by_place).into_iter().collect();
-            in_order.small_code_sort_by_key(|(_, series)| series.last_position);
+            in_order.sort_by_key(|(_, series)| series.last_position);
             for (place, mut series) in in_order {
                 if let Some(earlier) = by_place.remove(&new(place)) {
                     series.absorb(earlier);

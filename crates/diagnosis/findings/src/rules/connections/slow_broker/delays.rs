@@ -136,7 +136,7 @@ fn own_delays<'c>(cx: &'c Context<'_>, responses: &[SlowResponse]) -> Vec<OwnDel
             delays.push(OwnDelay { slow, round_trip, connection });
         }
     }
-    delays.small_code_sort_by_key(|own| Reverse(own.slow.delay));
+    delays.sort_by_key(|own| Reverse(own.slow.delay));
     delays
 }
 
@@ -163,7 +163,7 @@ fn reaching<'d, 'm>(slowest_first: &'d [OwnDelay<'m>], min: Duration) -> &'d [Ow
 
 fn cite(delays: &[OwnDelay<'_>]) -> Tally {
     let mut in_order: Vec<_> = delays.iter().collect();
-    in_order.small_code_sort_by_key(|own| own.slow.response.message);
+    in_order.sort_by_key(|own| own.slow.response.message);
     let mut tally = Tally::default();
     for own in in_order {
         tally.add_reference(own.slow.response, own.connection.peers());

@@ -22,8 +22,7 @@ pub(super) fn silent_brokers<'m>(cx: &Context<'m>) -> Vec<SilentBroker<'m>> {
     let mut candidates: Vec<_> =
         all.filter_map(|(address, pauses)| SilentBroker::judge(*address, pauses, threshold(cx))).collect();
     // The likeliest causes come first.
-    candidates
-        .small_code_sort_by_key(|broker| (broker.longest.may_be_for_replicas(), Reverse(broker.longest.duration())));
+    candidates.sort_by_key(|broker| (broker.longest.may_be_for_replicas(), Reverse(broker.longest.duration())));
     let mut causes: Vec<SilentBroker<'m>> = Vec::new();
     for candidate in candidates {
         if !causes.iter().any(|cause| cause.explains_silence(cx, &candidate)) {
