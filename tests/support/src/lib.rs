@@ -51,12 +51,11 @@ pub fn catalog() -> &'static Catalog {
 pub fn variants(text: &str) -> Vec<Vec<u8>> {
     let mut files = Vec::new();
     for end in ["\n", "\r\n", "\r", "\r\r\n"] {
-        for mark in ["", "\u{feff}"] {
-            let text = format!("{mark}{}", text.replace('\n', end));
-            files.push(text.encode_utf16().flat_map(u16::to_le_bytes).collect());
-            files.push(text.encode_utf16().flat_map(u16::to_be_bytes).collect());
-            files.push(text.into_bytes());
-        }
+        let text = text.replace('\n', end);
+        let marked = format!("\u{feff}{text}");
+        files.push(marked.encode_utf16().flat_map(u16::to_le_bytes).collect());
+        files.push(marked.encode_utf16().flat_map(u16::to_be_bytes).collect());
+        files.extend([marked.into_bytes(), text.into_bytes()]);
     }
     files
 }

@@ -2,8 +2,7 @@
 
 use std::path::Path;
 
-use kafkascope_base::saved_text::Encoding;
-use kafkascope_base::small_file;
+use kafkascope_base::{saved_text, small_file};
 
 use super::pem::{Layout, Sections};
 use super::{Roots, pem};
@@ -12,7 +11,7 @@ use super::{Roots, pem};
 pub fn read(path: &Path) -> Result<Roots, String> {
     const INVALID: &str = "invalid PEM data";
     let bytes = small_file::read(path, 16 << 20).map_err(|error| error.to_string())?;
-    let sections = Sections::parse(&Encoding::detect(&bytes).decode_lossy(&bytes), Layout::Lines).ok_or(INVALID)?;
+    let sections = Sections::parse(&saved_text::decode_lossy(&bytes), Layout::Lines).ok_or(INVALID)?;
     let note = if sections.has_skipped { format!(" ({})", pem::SKIPPED) } else { String::new() };
     let found = sections.all.iter().filter(|section| section.is_certificate());
     let certificates: Option<Vec<_>> = found.map(|section| Some(section.decode()?.into_contents().into())).collect();

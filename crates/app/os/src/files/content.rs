@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use kafkascope_base::saved_text;
 use kafkascope_traffic::capture::{CaptureError, CaptureReader, unpacked};
 
 /// Bytes that are looked at, after decompression.
@@ -32,7 +33,7 @@ impl Content {
         let outcome = read_start(path, &mut start);
         if is_capture(&start) {
             Self::Capture
-        } else if String::from_utf8_lossy(&start).lines().any(is_of_key_log) {
+        } else if saved_text::decode_lossy(&start).lines().any(is_of_key_log) {
             Self::KeyLog
         } else if outcome.is_err() || is_archive(&start) {
             Self::Unknown
@@ -62,7 +63,6 @@ fn is_archive(start: &[u8]) -> bool {
 
 /// Any label counts, also one that only other programs use. A log may have nothing but its heading so far.
 fn is_of_key_log(line: &str) -> bool {
-    let line = line.trim_start_matches('\u{feff}');
     let is_hex = |word: &str| word.len() >= 16 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
     let is_label = |word: &str| word == "RSA" || ["CLIENT_RANDOM", "_SECRET"].iter().any(|part| word.contains(part));
     let words: Vec<&str> = line.split_whitespace().take(3).collect();

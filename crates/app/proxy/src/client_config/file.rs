@@ -2,9 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use kafkascope_base::saved_text::Encoding;
-use kafkascope_base::small_file;
 use kafkascope_base::text::sanitize;
+use kafkascope_base::{saved_text, small_file};
 use kafkascope_os::files::find_same;
 
 use super::key::{self, BOOTSTRAP, Key, PROTOCOL};
@@ -150,8 +149,7 @@ impl SettingsFile {
 
     /// One character for each byte, since clients differ in whether they read UTF-8 or ISO-8859-1.
     fn text(&self) -> String {
-        let encoding = Encoding::detect(&self.bytes);
-        let decoded = (encoding != Encoding::Utf8).then(|| encoding.decode_lossy(&self.bytes));
+        let decoded = saved_text::is_utf16(&self.bytes).then(|| saved_text::decode_lossy(&self.bytes));
         let bytes = decoded.as_ref().map_or(self.bytes.as_slice(), |text| text.as_bytes());
         let text: String =
             bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes).iter().copied().map(char::from).collect();

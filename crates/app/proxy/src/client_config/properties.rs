@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kafkascope_base::saved_text::{self, Encoding};
+use kafkascope_base::saved_text;
 
 use super::error::SettingsError;
 use super::{Setting, key};
@@ -192,7 +192,7 @@ impl Properties {
 /// Text that isn't UTF-8 or UTF-16 is ISO-8859-1, which Java writes.
 pub(super) fn decode(bytes: &[u8]) -> Result<String, String> {
     let text = match saved_text::decode(bytes) {
-        Err(_) if Encoding::detect(bytes) == Encoding::Utf8 => {
+        Err(_) if !saved_text::is_utf16(bytes) => {
             let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
             saved_text::decode(bytes.iter().copied().map(char::from).collect::<String>().as_bytes())
         }
@@ -204,7 +204,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<String, String> {
     }
     // Lines that were appended in another encoding become one line of East Asian characters.
     let is_garbled = |line: &str| line.chars().count() > 3 && !line.contains(|c: char| c.is_ascii());
-    if Encoding::detect(bytes) != Encoding::Utf8 && text.lines().last().is_some_and(is_garbled) {
+    if saved_text::is_utf16(bytes) && text.lines().last().is_some_and(is_garbled) {
         return Err("the last line isn't UTF-16 like the others; save the file as UTF-8".into());
     }
     Ok(text)

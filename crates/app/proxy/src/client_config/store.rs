@@ -1,6 +1,6 @@
 //! Certificates and private keys from a file in any supported format.
 
-use kafkascope_base::saved_text::Encoding;
+use kafkascope_base::saved_text;
 use kafkascope_certificates::certificate::Certificate;
 use kafkascope_certificates::der::{Der, SEQUENCE};
 use kafkascope_certificates::pem::{Layout, has_section};
@@ -26,7 +26,7 @@ impl Store {
             )),
             // The second byte of text that starts with a zero is ASCII.
             [SEQUENCE, 0x80..=0x84, ..] => Self::parse_der(bytes, password, budget),
-            _ => match Encoding::detect(bytes).decode_lossy(bytes) {
+            _ => match saved_text::decode_lossy(bytes) {
                 text if has_section(&text) || text.contains("BEGIN CERTIFICATE") => pem::parse(&text, layout),
                 _ if bytes.starts_with(&[SEQUENCE]) => Self::parse_der(bytes, password, budget),
                 _ => Err(StoreError::Unsupported("not in JKS, PKCS12, PEM or DER format")),

@@ -4,9 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use kafkascope_base::saved_text::Encoding;
-use kafkascope_base::small_file;
 use kafkascope_base::text::sanitize;
+use kafkascope_base::{saved_text, small_file};
 use kafkascope_certificates::pem::{Layout, SKIPPED, has_section};
 use kafkascope_certificates::{Roots, Trust, split_settings};
 use rustls::SupportedProtocolVersion;
@@ -171,7 +170,7 @@ impl<'a> Loader<'a> {
                 }
                 let Ok(bytes) = small_file::read(&path, MAX_FILE) else { break };
                 size += bytes.len() as u64;
-                let store = pem::parse(&Encoding::detect(&bytes).decode_lossy(&bytes), Layout::Lines);
+                let store = pem::parse(&saved_text::decode_lossy(&bytes), Layout::Lines);
                 let has_hash = |der: &CertificateDer<'_>| {
                     split_settings(der).is_some_and(|(certificate, _)| certificate.subject_hash() == hash)
                 };

@@ -6,9 +6,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use kafkascope_base::saved_text::Encoding;
-use kafkascope_base::small_file;
 use kafkascope_base::text::sanitize;
+use kafkascope_base::{saved_text, small_file};
 
 use super::brokers::{self, Brokers};
 use super::invocation::Invocation;
@@ -139,7 +138,7 @@ impl Search<'_> {
 
     fn check_lines(&mut self, path: &Path) {
         let Ok(bytes) = small_file::read(path, MAX_FILE) else { return };
-        for (line, number) in Encoding::detect(&bytes).decode_lossy(&bytes).lines().zip(1..) {
+        for (line, number) in saved_text::decode_lossy(&bytes).lines().zip(1..) {
             if !line.trim_start().starts_with('#')
                 && self.check(&format!("line {number} of {}", path.display()), "", line)
             {

@@ -5,10 +5,11 @@
 //! ```
 //!
 //! People save it with prompts, warnings and colors, in UTF-16, or copy it from a terminal. So only these four words are
-//! looked for. They are ASCII, which makes the encoding of the rest irrelevant.
+//! looked for. They are ASCII, so invalid text around them does no harm.
 
 use std::io::{BufRead, BufReader, Read};
 
+use kafkascope_base::saved_text::StreamDecoder;
 use kafkascope_protocol::dissect::{MAX_TOPICS, topic_name, uuid_of, uuid_text};
 
 use super::{Pairs, SourceError};
@@ -21,12 +22,13 @@ const MAX_OTHER: usize = 16 << 20;
 /// Reads the topics. Stops at one more than the limit, so that the caller can detect overflow.
 pub fn described(input: impl Read) -> Result<Pairs, SourceError> {
     let (mut input, mut words, mut read) = (BufReader::new(input), Words::default(), 0);
+    let mut decoder = StreamDecoder::default();
     while let bytes @ [_, ..] = input.fill_buf()?
         && words.pairs.len() <= MAX_TOPICS
         && (words.has_topics || read < MAX_OTHER)
     {
-        for byte in bytes {
-            words.push(*byte);
+        for byte in decoder.decode(bytes).bytes() {
+            words.push(byte);
         }
         let length = bytes.len();
         input.consume(length);
@@ -67,8 +69,6 @@ enum Expected {
 impl Words {
     fn push(&mut self, byte: u8) {
         match byte {
-            // The other half of a character in UTF-16.
-            0 => {}
             0x1b => self.is_escaped = true,
             _ if self.is_escaped => self.is_escaped = !byte.is_ascii_alphabetic(),
             // Labels had no space after them before Kafka 2.4.

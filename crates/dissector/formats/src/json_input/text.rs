@@ -1,12 +1,14 @@
-//! A stream of text in UTF-8 or UTF-16, read as bytes of UTF-8.
+//! A stream of text in UTF-8, or in UTF-16 with a byte order mark, read as bytes of UTF-8.
 
 use std::io::{self, BufReader, Bytes, Cursor, Read};
 
-use kafkascope_base::saved_text::Encoding;
+use encoding_rs::{Decoder, DecoderResult, UTF_8};
+use kafkascope_base::saved_text;
 
 pub(super) struct Text<'r> {
     bytes: Bytes<BufReader<Box<dyn Read + 'r>>>,
-    encoding: Encoding,
+    /// Only for UTF-16. Other bytes pass unchecked, because the text around the JSON of a log may have any encoding.
+    decoder: Option<Decoder>,
     /// The remaining bytes of a converted character, last one first.
     pending: Vec<u8>,
     line: usize,
@@ -16,10 +18,11 @@ pub(super) struct Text<'r> {
 impl<'r> Text<'r> {
     pub(super) fn new(mut reader: impl Read + 'r) -> io::Result<Self> {
         let mut start = Vec::new();
-        reader.by_ref().take(Encoding::PREFIX as u64).read_to_end(&mut start)?;
-        let encoding = Encoding::detect(&start);
+        reader.by_ref().take(2).read_to_end(&mut start)?;
+        // The byte order mark overrides the encoding.
+        let decoder = saved_text::is_utf16(&start).then(|| UTF_8.new_decoder());
         let whole: Box<dyn Read> = Box::new(Cursor::new(start).chain(reader));
-        Ok(Self { bytes: BufReader::new(whole).bytes(), encoding, pending: Vec::new(), line: 1, is_at_line_end: false })
+        Ok(Self { bytes: BufReader::new(whole).bytes(), decoder, pending: Vec::new(), line: 1, is_at_line_end: false })
     }
 
     /// The line of the byte that was read last.
@@ -39,10 +42,7 @@ impl<'r> Text<'r> {
     }
 
     pub(super) fn next_byte(&mut self) -> io::Result<Option<u8>> {
-        let next = match self.encoding {
-            Encoding::Utf8 => self.bytes.next().transpose()?,
-            Encoding::Utf16Le | Encoding::Utf16Be => self.next_converted()?,
-        };
+        let next = if self.decoder.is_some() { self.next_converted()? } else { self.bytes.next().transpose()? };
         if let Some(byte) = next {
             self.line += usize::from(self.is_at_line_end);
             self.is_at_line_end = byte == b'\n';
@@ -50,27 +50,24 @@ impl<'r> Text<'r> {
         Ok(next)
     }
 
+    /// Decodes single bytes, so that an error has the line of the wrong one.
     fn next_converted(&mut self) -> io::Result<Option<u8>> {
-        if self.pending.is_empty() {
-            let Some(first) = self.next_unit()? else { return Ok(None) };
-            let is_surrogate = char::from_u32(first.into()).is_none();
-            let second = if is_surrogate { self.next_unit()? } else { None };
-            let Some(Ok(character)) = char::decode_utf16([first].into_iter().chain(second)).next() else {
-                return Err(invalid_utf16());
-            };
-            self.pending.extend(character.encode_utf8(&mut [0; 4]).bytes().rev());
+        while self.pending.is_empty()
+            && let Some(decoder) = &mut self.decoder
+        {
+            let byte = self.bytes.next().transpose()?;
+            let mut character = [0; 8];
+            let (result, _, length) =
+                decoder.decode_to_utf8_without_replacement(byte.as_slice(), &mut character, byte.is_none());
+            if byte.is_none() {
+                // A decoder panics if it is used after the end.
+                self.decoder = None;
+            }
+            if result != DecoderResult::InputEmpty {
+                return Err(io::Error::new(io::ErrorKind::InvalidData, "invalid UTF-16; save the file as UTF-8"));
+            }
+            self.pending.extend(character.iter().take(length).rev());
         }
         Ok(self.pending.pop())
     }
-
-    fn next_unit(&mut self) -> io::Result<Option<u16>> {
-        let Some(first) = self.bytes.next().transpose()? else { return Ok(None) };
-        let second = self.bytes.next().ok_or_else(invalid_utf16)??;
-        let pair = [first, second];
-        Ok(Some(if self.encoding == Encoding::Utf16Be { u16::from_be_bytes(pair) } else { u16::from_le_bytes(pair) }))
-    }
-}
-
-fn invalid_utf16() -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, "invalid UTF-16; save the file as UTF-8")
 }

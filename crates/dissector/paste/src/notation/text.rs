@@ -2,19 +2,17 @@
 
 use std::ops::Range;
 
-use kafkascope_base::saved_text::Encoding;
-use kafkascope_base::work;
+use kafkascope_base::{saved_text, work};
 
 use super::PasteError;
 
 /// Decodes the input as text, without what terminals and Markdown add. `None` if it is binary.
 pub fn decode(input: &[u8]) -> Option<String> {
-    let encoding = Encoding::detect(input);
     // Spares large binary input from being copied.
-    if encoding == Encoding::Utf8 && input.contains(&0) {
+    if !saved_text::is_utf16(input) && input.contains(&0) {
         return None;
     }
-    let text = without_colors(&encoding.decode_lossy(input));
+    let text = without_colors(&saved_text::decode_lossy(input));
     // The words around a dump may be in a legacy code page.
     let is_binary = text.matches(char::REPLACEMENT_CHARACTER).count() * 8 > input.len();
     (!is_binary && is_text(&text)).then(|| without_decoration(&text))

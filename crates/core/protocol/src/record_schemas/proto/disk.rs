@@ -2,8 +2,7 @@
 
 use std::path::{Component, Path};
 
-use kafkascope_base::saved_text::{self, Encoding};
-use kafkascope_base::small_file;
+use kafkascope_base::{saved_text, small_file};
 
 use super::MAX_BYTES;
 use super::files::{self, Input, Unit};
@@ -26,7 +25,7 @@ fn parse(name: &str, bytes: &[u8]) -> Result<Input, String> {
     };
     // A descriptor starts with a line feed and can be valid UTF-8, but its keys and lengths are control characters.
     let is_control = |byte: &u8| byte.is_ascii_control() && !byte.is_ascii_whitespace();
-    if Encoding::detect(bytes) != Encoding::Utf8 || !bytes.iter().any(is_control) {
+    if saved_text::is_utf16(bytes) || !bytes.iter().any(is_control) {
         return as_text();
     }
     let input = files::read_descriptors(name, bytes).or_else(|| as_text().ok());

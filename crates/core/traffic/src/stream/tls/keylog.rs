@@ -9,7 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use arrayvec::ArrayVec;
 use foldhash::HashMap;
-use kafkascope_base::saved_text::Encoding;
+use kafkascope_base::saved_text::{self, StreamDecoder};
 
 use super::handshake::SessionId;
 use super::hellos::Hellos;
@@ -60,7 +60,7 @@ pub(super) const MAX_TRAFFIC_SECRETS: usize = 2 * MAX_CONNECTIONS;
 const OPENSSL_BUFFER: usize = 64;
 /// Longer than any valid line.
 const MAX_LINE: usize = 1024;
-/// Bytes that are read at once. An even number, for UTF-16.
+/// Bytes that are read at once.
 const CHUNK: usize = 1 << 16;
 /// Size limit for pipes and devices, which are read once. They must also end within 5 s.
 const MAX_PIPE: u64 = 64 << 20;
@@ -95,25 +95,41 @@ pub struct KeyLog {
 }
 
 /// A key log that may still be written.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 struct KeyLogFile {
     path: PathBuf,
     /// Size and modification time at the last check.
     seen: Option<(u64, Option<SystemTime>)>,
-    /// Position of the first unprocessed line.
+    /// Position of the first unread byte.
     done: u64,
     /// The bytes before it. If they have changed, the file was replaced or truncated.
     last: Vec<u8>,
+    /// The text after the last line end.
+    partial_line: String,
 }
 
 impl KeyLogFile {
-    /// Whether the processed part still ends with the same line.
+    /// Whether the processed part still ends with the same bytes.
     fn is_unchanged(&self, file: &mut File) -> io::Result<bool> {
         let Some(start) = self.done.checked_sub(self.last.len() as u64) else { return Ok(false) };
         file.seek(SeekFrom::Start(start))?;
         let mut found = Vec::new();
         file.take(self.last.len() as u64).read_to_end(&mut found)?;
         Ok(found == self.last)
+    }
+
+    /// A decoder for the unread bytes. Key logs are cloned, but decoders can't be. So a new one gets the byte order
+    /// mark again, and the last bytes, which may end inside a character.
+    fn decoder(&self, file: &mut File) -> io::Result<StreamDecoder> {
+        let mut decoder = StreamDecoder::default();
+        if self.done > 0 {
+            let mut mark = Vec::new();
+            file.rewind()?;
+            file.take(2).read_to_end(&mut mark)?;
+            decoder.decode(&mark);
+            decoder.decode(&self.last);
+        }
+        Ok(decoder)
     }
 }
 
@@ -138,14 +154,14 @@ impl KeyLog {
     /// Reads a regular file as it grows. It need not exist yet.
     pub fn follow(&mut self, path: &Path) {
         self.has_sources = true;
-        self.files.push(KeyLogFile { path: path.to_owned(), seen: None, done: 0, last: Vec::new() });
+        self.files.push(KeyLogFile { path: path.to_owned(), ..KeyLogFile::default() });
         self.check_files(true);
     }
 
     /// Adds the lines of a key log, such as those of a Decryption Secrets Block.
     pub fn add(&mut self, text: &[u8]) {
         self.has_sources = true;
-        self.add_lines(text, Encoding::detect(text));
+        self.add_lines(&saved_text::decode_lossy(text));
     }
 
     /// Number of invalid lines.
@@ -238,41 +254,40 @@ impl KeyLog {
         }
         let mut file = File::open(&log.path)?;
         if !log.is_unchanged(&mut file)? {
-            (log.done, log.last) = (0, Vec::new());
+            *log = KeyLogFile { path: log.path.clone(), ..KeyLogFile::default() };
         }
-        let mut start = Vec::new();
-        file.rewind()?;
-        (&mut file).take(Encoding::PREFIX as u64).read_to_end(&mut start)?;
+        let decoder = log.decoder(&mut file)?;
         file.seek(SeekFrom::Start(log.done))?;
         log.seen = seen;
         // A file that grows faster than it is read would have no end.
         let new = metadata.len().saturating_sub(log.done);
-        self.read(file.take(new), Encoding::detect(&start), log)
+        self.read(file.take(new), decoder, log)
     }
 
-    /// Reads all complete lines. The rest of the file is used if it is a valid line, but read again later.
-    fn read(&mut self, mut reader: impl Read, encoding: Encoding, log: &mut KeyLogFile) -> io::Result<()> {
-        let mut buffer = Vec::new();
-        while (&mut reader).take(CHUNK as u64).read_to_end(&mut buffer)? > 0 {
-            let length = match encoding.complete_lines(&buffer) {
-                0 if buffer.len() < CHUNK => continue,
+    /// Reads all complete lines. The rest of the file is used if it is a valid line, but kept until its line ends.
+    fn read(&mut self, mut reader: impl Read, mut decoder: StreamDecoder, log: &mut KeyLogFile) -> io::Result<()> {
+        let mut bytes = Vec::new();
+        while (&mut reader).take(CHUNK as u64).read_to_end(&mut bytes)? > 0 {
+            let text = &mut log.partial_line;
+            text.push_str(&decoder.decode(&bytes));
+            let length = match text.rfind(['\n', '\r']) {
+                Some(at) => at + 1,
                 // No valid line is that long.
-                0 => CHUNK,
-                length => length,
+                None if text.len() >= CHUNK => text.len(),
+                None => 0,
             };
-            let lines = buffer.split_at(length).0;
-            self.add_lines(lines, encoding);
-            log.done += length as u64;
-            log.last.extend_from_slice(lines);
-            log.last.drain(..log.last.len().saturating_sub(MAX_LINE));
-            buffer.drain(..length);
+            self.add_lines(&saved_text::normalize(text.drain(..length).as_str()));
+            log.done += bytes.len() as u64;
+            log.last.append(&mut bytes);
+            // In UTF-16, characters start at even positions.
+            log.last.drain(..log.last.len().saturating_sub(MAX_LINE).next_multiple_of(2));
         }
-        self.add_secret(encoding.decode_lossy(&buffer).as_bytes(), false);
+        self.add_secret(saved_text::normalize(&log.partial_line).as_bytes(), false);
         Ok(())
     }
 
-    fn add_lines(&mut self, bytes: &[u8], encoding: Encoding) {
-        encoding.decode_lossy(bytes).lines().for_each(|line| self.add_line(line.as_bytes()));
+    fn add_lines(&mut self, text: &str) {
+        text.lines().for_each(|line| self.add_line(line.as_bytes()));
     }
 
     fn add_line(&mut self, line: &[u8]) {

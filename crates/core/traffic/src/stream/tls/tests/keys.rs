@@ -122,7 +122,9 @@ fn rereads_replaced_file_with_long_line() {
 
 #[test]
 fn reads_growing_files_in_any_encoding() {
-    for bytes in kafkascope_testing::variants(&(line(1) + "# ü\n" + &line(2))) {
+    // The comment is longer than the bytes that are kept between two reads.
+    let comment = format!("# {}\n", "ü😀".repeat(180));
+    for bytes in kafkascope_testing::variants(&(line(1) + &comment + &line(2))) {
         let mut file = tempfile::NamedTempFile::new().unwrap();
         let (mut followed, mut piped) = (KeyLog::default(), KeyLog::default());
         followed.follow(file.path());
