@@ -50,11 +50,11 @@ pub use listening::Listening;
 use own_login::Masked;
 pub use own_login::OwnLogin;
 pub use place::Place;
-pub use process::Process;
+pub(crate) use process::Process;
 use program::{Program, wait_for};
 pub use recorder::{Keeper, Kept, Recorder, Ring, TopicSaver};
 pub use relay::{Backlog, FullDisk, Relay, RelayOptions, RelayState, Relayed, Room};
-pub use remote::Remote;
+pub(crate) use remote::Remote;
 pub use switch::{Switch, Switched};
 use tool::Tool;
 

@@ -44,13 +44,13 @@ impl Listening {
     }
 
     #[must_use]
-    pub fn with_snap_length(self, snap_length: u32) -> Self {
+    pub(crate) fn with_snap_length(self, snap_length: u32) -> Self {
         Self { snap_length, ..self }
     }
 
     /// Follows the state of an interface in our network namespace, or in that of a process.
     #[must_use]
-    pub fn watching(self, interface: &str, process: Option<&Process>) -> Self {
+    pub(crate) fn watching(self, interface: &str, process: Option<&Process>) -> Self {
         let pid = process.filter(|process| !process.shares_network()).map(Process::id);
         let link = Link { interface: interface.to_owned(), pid, last_answer: Mutex::default() };
         Self { link: Some(Arc::new(link)), ..self }

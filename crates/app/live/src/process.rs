@@ -7,7 +7,7 @@ use super::{FailureCause, LiveError};
 
 /// A running process on Linux, for example that of a container.
 #[derive(Debug)]
-pub struct Process {
+pub(crate) struct Process {
     pid: u32,
     /// `/proc/PID/stat`. It keeps referring to this process when the id is reused.
     stat: File,
@@ -18,7 +18,7 @@ impl Process {
     ///
     /// # Errors
     /// When it isn't running, or this isn't Linux.
-    pub fn find(pid: u32) -> Result<Self, LiveError> {
+    pub(crate) fn find(pid: u32) -> Result<Self, LiveError> {
         let failed = |message: &str| LiveError::Failed {
             what: format!("capture in process {pid}"),
             message: message.to_owned(),
@@ -36,7 +36,7 @@ impl Process {
     }
 
     /// Whether it is known to be in the network namespace of this process.
-    pub fn shares_network(&self) -> bool {
+    pub(crate) fn shares_network(&self) -> bool {
         let namespace = |process: &str| fs::read_link(format!("/proc/{process}/ns/net")).ok();
         namespace(&self.pid.to_string()).is_some_and(|other| Some(other) == namespace("self"))
     }

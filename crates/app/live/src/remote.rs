@@ -26,7 +26,7 @@ const MAX_SUDO_LINES: usize = 4;
 
 /// A connection to a host that is ready to capture.
 #[derive(Debug)]
-pub struct Remote {
+pub(crate) struct Remote {
     shell: Shell,
     tool: Tool,
     /// Their filter excludes the connection.
@@ -40,7 +40,7 @@ impl Remote {
     ///
     /// # Errors
     /// When the login fails or is interrupted, or no program can capture with these options.
-    pub fn connect(host: &str, options: &LiveOptions, note: &dyn Fn(&str)) -> Result<Self, LiveError> {
+    pub(crate) fn connect(host: &str, options: &LiveOptions, note: &dyn Fn(&str)) -> Result<Self, LiveError> {
         let what = format!("capture on {host}:{}", options.interface);
         let failed = |message, cause| LiveError::Failed { what: what.clone(), message, cause };
         check_host(host).map_err(|message| failed(message, FailureCause::Other))?;
@@ -77,7 +77,7 @@ impl Remote {
     }
 
     /// The command that captures there, as a line for `sh`.
-    pub fn command(&self) -> String {
+    pub(crate) fn command(&self) -> String {
         line(&self.tool, &self.tool.arguments(&self.options))
     }
 

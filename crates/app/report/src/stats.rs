@@ -38,7 +38,8 @@ pub use self::query::Query;
 use self::query::Rows;
 use self::source::{Source, time_in};
 pub(crate) use self::totals::span;
-pub use self::view::{StatsTable, StatsView};
+pub use self::view::StatsTable;
+pub(crate) use self::view::StatsView;
 
 /// The width of a sparkline in files and pipes.
 const SPARKLINE_WIDTH: usize = 100;

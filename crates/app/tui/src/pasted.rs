@@ -105,7 +105,7 @@ impl<'p> Pasted<'p> {
     ///
     /// # Errors
     /// The refusal, unless the input is clearly something else than a damaged capture.
-    pub fn instead_of_capture(
+    pub(crate) fn instead_of_capture(
         name: &str,
         input: Vec<u8>,
         refusal: &OpenError,

@@ -29,7 +29,7 @@ impl Table {
     }
 
     /// Creates a table whose columns are at least this wide.
-    pub fn with_widths(columns: impl IntoIterator<Item = (Align, usize)>) -> Self {
+    pub(crate) fn with_widths(columns: impl IntoIterator<Item = (Align, usize)>) -> Self {
         Self { columns: columns.into_iter().collect(), rows: Vec::new() }
     }
 

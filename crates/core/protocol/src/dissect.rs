@@ -83,14 +83,16 @@ pub use secrets::client_id::{ClientId, Withheld, is_client_id};
 pub use secrets::echoes::KnownSecrets;
 pub use secrets::embedded::embedded_passwords;
 pub use secrets::evidence::{Circumstances, SecretEvidence};
-pub use secrets::lookalike::{find_broker_token, find_token, is_token};
+pub(crate) use secrets::lookalike::find_token;
+pub use secrets::lookalike::{find_broker_token, is_token};
 pub(crate) use secrets::may_hold_secrets;
 pub use secrets::responses::{
     MIN_RESPONSE_WITH_SECRET, fits_response_of_log, has_token_in_place, is_response_with_secret,
     resembles_response_with_secret,
 };
 pub use secrets::set::SecretSet;
-pub use secrets::shapes::{after_client_id, fits_exactly, is_bare_token, starts_with_header};
+pub(crate) use secrets::shapes::after_client_id;
+pub use secrets::shapes::{fits_exactly, is_bare_token, starts_with_header};
 pub(crate) use skip::Skipper;
 pub use token::{MAX_TOKEN, jwt_json, sasl_name};
 pub use topics::{
@@ -311,7 +313,7 @@ impl<'p> DecodeOptions<'p> {
     }
 
     /// Maximum decompressed size of a message's records.
-    pub fn inflate_limit(self, compressed: u32) -> u32 {
+    pub(crate) fn inflate_limit(self, compressed: u32) -> u32 {
         self.max_inflate.unwrap_or_else(|| default_inflate_limit(compressed))
     }
 }

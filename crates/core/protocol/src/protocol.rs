@@ -32,9 +32,10 @@ pub use history::VersionNote;
 pub use meaning::Meaning;
 pub use parse::parse_schema;
 pub use payload::{FieldRole, PayloadCondition, PayloadSchema, TopicFormat};
+pub(crate) use plan::ValuePlanBuilder;
 pub use plan::{
     Caption, Element, ElementId, Encoding, Field, Form, LengthType, Logical, Nullable, Plan, Prefix, Semantic, Skip,
-    Struct, StructId, Symbols, TopicField, Type, Union, ValuePlanBuilder, json_name,
+    Struct, StructId, Symbols, TopicField, Type, Union, json_name,
 };
 pub use release::{FirstRelease, ReleaseCell, ReleaseRow, Releases};
 pub use routine::Routine;

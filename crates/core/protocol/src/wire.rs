@@ -217,7 +217,7 @@ pub fn length_compact(input: Bytes<'_>) -> Parsed<'_, Length> {
 
 /// Length as a uvarint of up to 10 bytes, as in Protocol Buffers. Never null.
 #[inline]
-pub fn length_varint(input: Bytes<'_>) -> Parsed<'_, Length> {
+pub(crate) fn length_varint(input: Bytes<'_>) -> Parsed<'_, Length> {
     let (rest, length) = uvarlong(input)?;
     if let Ok(length) = u32::try_from(length) {
         return Ok((rest, Some(length)));
@@ -228,7 +228,7 @@ pub fn length_varint(input: Bytes<'_>) -> Parsed<'_, Length> {
 
 /// Length as a zigzag varint of up to 10 bytes, as in Avro. Never null.
 #[inline]
-pub fn length_zigzag(input: Bytes<'_>) -> Parsed<'_, Length> {
+pub(crate) fn length_zigzag(input: Bytes<'_>) -> Parsed<'_, Length> {
     let (rest, length) = varlong(input)?;
     match u32::try_from(length) {
         Ok(length) => Ok((rest, Some(length))),

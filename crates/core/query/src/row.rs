@@ -400,7 +400,7 @@ const LONG: i64 = 20 * Time::MILLISECOND;
 
 /// Writes where the time of an exchange went, as far as it matters: `queued 472 ms after Fetch #31`. With `follows`, it
 /// starts with a comma.
-pub fn write_times(out: &mut String, mut follows: bool, answered: &AnsweredRequest, catalog: &Catalog) {
+pub(crate) fn write_times(out: &mut String, mut follows: bool, answered: &AnsweredRequest, catalog: &Catalog) {
     let mut part = |out: &mut String, name: &str, nanoseconds: Option<i64>, min: i64| {
         let Some(time) = nanoseconds.filter(|time| *time >= min) else { return false };
         let separator = if std::mem::replace(&mut follows, true) { ", " } else { "" };

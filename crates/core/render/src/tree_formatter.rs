@@ -366,7 +366,7 @@ fn write_decoded(out: &mut String, content: &[u8], decoded: &str) {
 }
 
 /// Says why undecoded bytes are withheld, and how to see them.
-pub const WITHHELD_NOTE: &str = "use --show-secrets to see undecoded bytes, which may contain a secret";
+pub(crate) const WITHHELD_NOTE: &str = "use --show-secrets to see undecoded bytes, which may contain a secret";
 /// Says why an error message has asterisks, and how to see it.
 pub const ECHO_NOTE: &str = "a repeated secret is masked; use --show-secrets to see it";
 

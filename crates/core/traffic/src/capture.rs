@@ -85,7 +85,7 @@ pub(crate) use pcapng::HELLOS;
 #[cfg(target_os = "linux")]
 pub use pipe::enlarge_pipe;
 pub use process::{Process, is_process_stamp, is_wrong_stamp};
-pub use processes::Processes;
+pub(crate) use processes::Processes;
 pub(crate) use quotes::quoted_segment;
 pub use reader::CaptureReader;
 pub use rewriting::{DataKind, DatagramKey, IpFragment, PacketLayout};

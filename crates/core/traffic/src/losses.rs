@@ -96,7 +96,7 @@ impl Totals {
     }
 
     /// The messages that `encode` has made from a request log, and that had records.
-    pub fn records_not_logged(&self) -> Loss {
+    pub(crate) fn records_not_logged(&self) -> Loss {
         let text = "message(s) without records (the request log leaves them out)";
         Loss { key: "records_not_logged", count: self.messages.records_not_logged, text }
     }

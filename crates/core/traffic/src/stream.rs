@@ -61,12 +61,13 @@ pub use sink::{
 };
 pub use spans::Spans;
 pub use table::Reassembler;
+pub(crate) use tls::TlsDecryptor;
 pub(crate) use tls::body_length;
 #[cfg(test)]
 pub(crate) use tls::starts_record;
 pub use tls::{
     Alert, Certificate, Counters as TlsCounters, Handshake, KeyLog, OpenHellos, Searches, Stage, Suite, Tls,
-    TlsDecryptor, TlsVersion, WithoutHellos, tls_record_length, tls_records_in,
+    TlsVersion, WithoutHellos, tls_record_length, tls_records_in,
 };
 pub use trace::{Anchor, Notes, TlsTrace, Trace, Traced};
 pub use transport::{Obstacle, ObstacleKind, Peer, Sent, Stall, Start, Transport, Unheard, Usage, Waits};

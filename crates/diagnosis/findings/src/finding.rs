@@ -154,7 +154,7 @@ impl Finding {
     }
 
     /// Whether it is a note that may be intended, or else is what the user is looking for.
-    pub fn may_be_the_problem(&self) -> bool {
+    pub(crate) fn may_be_the_problem(&self) -> bool {
         self.severity == Severity::Note && self.is_prominent
     }
 

@@ -77,7 +77,7 @@ impl Models {
     }
 
     /// The connections to brokers, in the order in which they were opened.
-    pub fn kafka_connections(&self) -> Vec<&Connection> {
+    pub(crate) fn kafka_connections(&self) -> Vec<&Connection> {
         self.connections.of_kafka(&self.brokers(), None)
     }
 

@@ -304,7 +304,7 @@ impl<'p> Observation<'p> {
     }
 
     /// Some values were ignored because there were too many.
-    pub fn is_limited(&self) -> bool {
+    pub(crate) fn is_limited(&self) -> bool {
         self.facts.len() >= MAX_FACTS
     }
 
@@ -359,7 +359,7 @@ impl<'p> Observation<'p> {
     }
 
     /// Decides for each partition whether the filter selects it.
-    pub fn select_partitions(&mut self, mut is_selected: impl FnMut(Row<'_, 'p>, Place) -> bool) {
+    pub(crate) fn select_partitions(&mut self, mut is_selected: impl FnMut(Row<'_, 'p>, Place) -> bool) {
         let rows: Vec<u32> =
             self.partitions().filter(|(row, place)| !is_selected(*row, *place)).map(|(row, _)| row.row).collect();
         for row in rows {
@@ -370,7 +370,7 @@ impl<'p> Observation<'p> {
     }
 
     /// Counts only some records: `selected` returns how many of a batch.
-    pub fn select_records(&mut self, frame: &[u8], selected: impl Fn(&Batch) -> u32) {
+    pub(crate) fn select_records(&mut self, frame: &[u8], selected: impl Fn(&Batch) -> u32) {
         // Only the acquired records are selected there.
         let is_shared = self.key == Some(ApiKey::SHARE_FETCH);
         let mut batches = self.batches.iter_mut().peekable();
@@ -389,7 +389,7 @@ impl<'p> Observation<'p> {
     }
 
     /// Whether it has an error code that isn't routine, or refuses a login without one.
-    pub fn has_failure(&self) -> bool {
+    pub(crate) fn has_failure(&self) -> bool {
         self.has_error_token || self.rows_with(Field::Error).any(|(_, error)| !error.is_routine())
     }
 
@@ -411,7 +411,7 @@ impl<'p> Observation<'p> {
     }
 
     /// Brokers don't answer Produce requests with `acks=0`.
-    pub fn expects_response(&self) -> bool {
+    pub(crate) fn expects_response(&self) -> bool {
         self.key != Some(ApiKey::PRODUCE) || !self.has_misread_acks_0 && self.top().int(Field::Acks) != Some(0)
     }
 
@@ -498,7 +498,7 @@ impl<'p> Observation<'p> {
 
 impl Needs {
     /// Whether the models learn anything from a message or the other half of its exchange.
-    pub fn concerns(self, message: &Observation<'_>) -> bool {
+    pub(crate) fn concerns(self, message: &Observation<'_>) -> bool {
         match message.key {
             _ if self.connections => true,
             Some(ApiKey::METADATA) => self.leaders || self.groups,
@@ -573,7 +573,7 @@ impl<'o, 'p> Row<'o, 'p> {
     }
 
     /// The records of a partition.
-    pub fn carried(self) -> Option<&'o Carried> {
+    pub(crate) fn carried(self) -> Option<&'o Carried> {
         let carried = &self.observation.carried;
         carried.get(carried.binary_search_by_key(&self.row, |carried| carried.row).ok()?)
     }

@@ -85,7 +85,7 @@ pub fn markdown(text: &str) -> String {
 }
 
 /// Writes text as a code span of Markdown, outside of tables.
-pub fn markdown_code(text: &str) -> String {
+pub(crate) fn markdown_code(text: &str) -> String {
     let text = visible(text);
     if text.trim_matches(' ').is_empty() {
         return markdown(&text);

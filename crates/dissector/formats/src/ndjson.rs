@@ -178,7 +178,7 @@ pub fn start_pasted<'p>(
 }
 
 /// Appends the metadata of a message: the members from `index` to `_tls`, each with a comma.
-pub fn write_envelope<'p>(
+pub(crate) fn write_envelope<'p>(
     out: &mut Vec<u8>,
     decoding: DecodeOptions<'_>,
     message: &Message<'_, 'p>,

@@ -23,11 +23,6 @@ impl fmt::Debug for Waker {
 
 impl Notifier {
     /// Sets the function that wakes the waiting thread. Only the first call has an effect.
-    pub fn set_wake(&self, wake: fn()) {
-        self.set_waker(wake);
-    }
-
-    /// Like [`Notifier::set_wake`], for a closure.
     pub fn set_waker(&self, wake: impl Fn() + Send + Sync + UnwindSafe + RefUnwindSafe + 'static) {
         let _ = self.wake.set(Waker(Box::new(wake)));
     }
@@ -60,7 +55,7 @@ impl Notifier {
     }
 
     /// Must be called when the thread wakes up for another reason.
-    pub fn stop_waiting(&self) {
+    pub(crate) fn stop_waiting(&self) {
         self.is_waiting.store(false, Ordering::SeqCst);
     }
 }
@@ -79,7 +74,7 @@ mod tests {
         static WAKES: AtomicUsize = AtomicUsize::new(0);
         let wakes = || WAKES.load(Ordering::SeqCst);
         let notifier = Notifier::default();
-        notifier.set_wake(|| _ = WAKES.fetch_add(1, Ordering::SeqCst));
+        notifier.set_waker(|| _ = WAKES.fetch_add(1, Ordering::SeqCst));
         let seen = notifier.count();
         notifier.notify();
         assert_eq!(wakes(), 0);
@@ -103,7 +98,7 @@ mod tests {
         static WOKEN: (Mutex<bool>, Condvar) = (Mutex::new(false), Condvar::new());
         const NOTIFICATIONS: u64 = 50_000;
         let notifier = Notifier::default();
-        notifier.set_wake(|| {
+        notifier.set_waker(|| {
             *WOKEN.0.lock().unwrap() = true;
             WOKEN.1.notify_one();
         });

@@ -62,7 +62,7 @@ mod tests;
 use std::fmt;
 use std::ops::Range;
 
-pub use frames::{frame_length, is_chain};
+pub use frames::frame_length;
 pub use log::{PastedLog, parse_log, read_log};
 pub use short::read_short;
 pub use skipped::Skipped;

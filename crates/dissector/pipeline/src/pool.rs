@@ -285,7 +285,7 @@ impl<B: Default, P: Default> Pool<B, P> {
     }
 
     /// Hands over a part of a batch's result.
-    pub fn submit_result(&self, Turn(number): Turn, part: P) {
+    pub(crate) fn submit_result(&self, Turn(number): Turn, part: P) {
         let mut state = self.lock();
         state.add(number, part, false);
         drop(state);
@@ -302,12 +302,12 @@ impl<B: Default, P: Default> Pool<B, P> {
     }
 
     /// An empty result, with the buffers of an earlier one if possible.
-    pub fn spare_part(&self) -> P {
+    pub(crate) fn spare_part(&self) -> P {
         self.lock().spare_parts.pop().unwrap_or_default()
     }
 
     /// Returns the buffers of a merged result.
-    pub fn recycle(&self, part: P) {
+    pub(crate) fn recycle(&self, part: P) {
         let spare = &mut self.lock().spare_parts;
         if spare.len() <= self.limit() {
             spare.push(part);

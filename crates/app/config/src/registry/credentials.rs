@@ -16,11 +16,11 @@ impl Secret {
         Self(text.to_owned())
     }
 
-    pub fn unless_empty(text: &str) -> Option<Self> {
+    pub(crate) fn unless_empty(text: &str) -> Option<Self> {
         (!text.is_empty()).then(|| Self::new(text))
     }
 
-    pub fn expose(&self) -> &str {
+    pub(crate) fn expose(&self) -> &str {
         &self.0
     }
 }

@@ -16,7 +16,7 @@ use super::tables::{
 
 /// What to print.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum StatsView {
+pub(crate) enum StatsView {
     /// The first rows of the most important tables.
     Overview,
     /// A whole table.
@@ -44,7 +44,7 @@ impl StatsView {
     }
 
     /// The models that the view reads.
-    pub fn needs(self) -> Needs {
+    pub(crate) fn needs(self) -> Needs {
         let none = Needs::default();
         match self {
             Self::Overview | Self::Table(StatsTable::Group) => Needs::LAG,

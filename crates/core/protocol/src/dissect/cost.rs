@@ -60,17 +60,17 @@ pub fn bytes(bytes: &[u8]) -> u32 {
 }
 
 /// Bytes after the last field. Zeros may be the unused end of a buffer, which can have any length.
-pub fn surplus(rest: &[u8]) -> u32 {
+pub(crate) fn surplus(rest: &[u8]) -> u32 {
     if is_padding(rest) { bytes(rest).min(length(Some(rest.len()))) } else { bytes(rest) }
 }
 
 /// Whether surplus bytes look like padding.
-pub fn is_padding(rest: &[u8]) -> bool {
+pub(crate) fn is_padding(rest: &[u8]) -> bool {
     rest.iter().all(|byte| *byte == 0)
 }
 
 /// The cost of bytes whose format is unknown.
-pub fn opaque(bytes: &[u8]) -> u32 {
+pub(crate) fn opaque(bytes: &[u8]) -> u32 {
     let zeros = bytes.iter().map(|byte| usize::from(*byte == 0)).sum::<usize>();
     match (bytes.first_chunk(), bytes.len()) {
         _ if zeros == bytes.len() => 4,

@@ -39,14 +39,14 @@ impl Marks {
     /// for visitors that show secrets.
     pub const SEALED: Self = Self::of(1 << 11);
     /// A malformed message for which the `RepairBudget` has no search left.
-    pub const UNSEARCHED: Self = Self::of(1 << 12);
+    pub(crate) const UNSEARCHED: Self = Self::of(1 << 12);
     /// It is like one whose mistake doesn't change the values that the decoder reads.
-    pub const READABLE: Self = Self::of(1 << 13);
+    pub(crate) const READABLE: Self = Self::of(1 << 13);
     /// The bytes after the message start no frame. If it is malformed, its size may be wrong and they may be its end.
     pub const BEFORE_STRAY_BYTES: Self = Self::of(1 << 14);
     /// A part or a repaired copy of a malformed message whose text was withheld. It may fit its layout, but a name in it
     /// may still be a secret.
-    pub const OUT_OF_STEP: Self = Self::of(1 << 15);
+    pub(crate) const OUT_OF_STEP: Self = Self::of(1 << 15);
     /// A response that [refuses a login in its SASL token](super::has_error_token), whatever its error code is.
     pub const ERROR_TOKEN: Self = Self::of(1 << 16);
     /// The message was made from a request log, which has no records. The real one had some.

@@ -28,7 +28,7 @@ impl Verdict {
     }
 
     /// What one fault says about its message.
-    pub fn of_fault(fault: &Fault) -> Self {
+    pub(crate) fn of_fault(fault: &Fault) -> Self {
         match fault.kind {
             FaultKind::Truncated { .. } | FaultKind::NotPrinted { .. } => Self::Incomplete,
             kind if kind.is_mistake() => Self::Malformed(fault.span),

@@ -66,7 +66,7 @@ impl Glossary {
 
     /// Paths that have their own description, in no particular order.
     #[cfg(test)]
-    pub fn overrides(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn overrides(&self) -> impl Iterator<Item = &str> {
         self.overrides.keys().map(String::as_str)
     }
 }

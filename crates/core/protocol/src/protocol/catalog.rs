@@ -423,7 +423,7 @@ impl Catalog {
     }
 
     /// The schema of a control record's value, by the type in the record's key.
-    pub fn control_schema(&self, code: i16) -> Option<&'static str> {
+    pub(crate) fn control_schema(&self, code: i16) -> Option<&'static str> {
         self.payloads.control(code)
     }
 

@@ -593,7 +593,7 @@ fn boundaries(schema: &Schema) -> BTreeSet<i32> {
 }
 
 /// Compares the encodings of two plans, including their headers, but ignoring names.
-pub fn compare_plans(old: &Plan, new: &Plan) -> Compatibility {
+pub(crate) fn compare_plans(old: &Plan, new: &Plan) -> Compatibility {
     if old.kind == SchemaKind::Protobuf || new.kind == SchemaKind::Protobuf {
         // These plans can be recursive.
         let is_same = old.kind == new.kind && old.decodes_like(new);

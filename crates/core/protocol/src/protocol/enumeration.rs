@@ -120,7 +120,7 @@ impl Enumerations {
 
     /// The fields that use an enumeration, as paths or `Field:type`, in no particular order.
     #[cfg(test)]
-    pub fn field_keys(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn field_keys(&self) -> impl Iterator<Item = &str> {
         self.fields.keys().copied()
     }
 

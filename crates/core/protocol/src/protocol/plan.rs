@@ -6,7 +6,8 @@ mod value;
 use std::sync::OnceLock;
 
 pub use skip::{LengthType, Nullable, Skip};
-pub use value::{Encoding, Form, Logical, Semantic, Symbols, Union, ValuePlanBuilder};
+pub(crate) use value::ValuePlanBuilder;
+pub use value::{Encoding, Form, Logical, Semantic, Symbols, Union};
 
 use super::header::header_version;
 use super::meaning::Meaning;
@@ -372,7 +373,7 @@ impl Plan {
 
     /// Whether a field is an [error text](Field::is_error_text).
     #[inline]
-    pub fn has_error_texts(&self) -> bool {
+    pub(crate) fn has_error_texts(&self) -> bool {
         self.has_error_texts
     }
 
@@ -398,7 +399,7 @@ impl Plan {
     }
 
     /// The minimum encoded size of a type, in bytes.
-    pub fn min_size(&self, ty: Type) -> u32 {
+    pub(crate) fn min_size(&self, ty: Type) -> u32 {
         match ty {
             Type::Raw
             | Type::Text
@@ -633,7 +634,7 @@ impl<T: FieldTraits> Builder<'_, T> {
 
 impl Schema {
     /// The default of a field in a version, as printed by Kafka's JSON converters. `path` is that of [`Field::path`].
-    pub fn default_json(&self, path: &str, version: i16) -> Option<String> {
+    pub(crate) fn default_json(&self, path: &str, version: i16) -> Option<String> {
         let (mut fields, mut found) = (&*self.fields, None);
         for name in path.split('.').skip(1) {
             let field = fields.iter().find(|field| &*field.name == name && field.versions.contains(version))?;

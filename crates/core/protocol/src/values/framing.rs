@@ -160,7 +160,7 @@ pub fn likely_id(bytes: &[u8]) -> Option<u32> {
 
 /// Names a container or a compression by its magic number. Other data can start with the same bytes.
 #[inline]
-pub fn other_format(bytes: &[u8]) -> Option<&'static str> {
+pub(crate) fn other_format(bytes: &[u8]) -> Option<&'static str> {
     Some(match bytes {
         [b'O', b'b', b'j', 1, ..] => "an Avro object container",
         [0x1f, 0x8b, 8, ..] => "gzip data",

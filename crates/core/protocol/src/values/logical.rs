@@ -61,20 +61,20 @@ pub fn scaled(out: &mut Text, bytes: &[u8], scale: i64) -> Option<()> {
     (0..zeros).try_for_each(|_| out.try_push(b'0').ok())
 }
 
-/// Writes a length of time like [`proto_duration`]. Its unit has `digits` digits after the point of seconds.
+/// Writes a length of time like `proto_duration`. Its unit has `digits` digits after the point of seconds.
 pub fn elapsed(out: &mut Text, digits: u8, number: i64) -> Option<()> {
     let unit = 10_i64.pow(digits.into());
     proto_duration(out, number / unit, number % unit * (1_000_000_000 / unit))
 }
 
 /// Writes a `google.type.Date`. Returns `None` if a part is missing or out of range.
-pub fn proto_date(out: &mut Text, [year, month, day]: [i64; 3]) -> Option<()> {
+pub(crate) fn proto_date(out: &mut Text, [year, month, day]: [i64; 3]) -> Option<()> {
     let is_valid = (1..=9999).contains(&year) && (1..=12).contains(&month) && (1..=31).contains(&day);
     is_valid.then(|| out.extend(format!("{year:04}-{month:02}-{day:02}").bytes()))
 }
 
 /// Writes a `google.type.TimeOfDay`. Returns `None` if it is out of range.
-pub fn proto_time(out: &mut Text, [hours, minutes, seconds, nanoseconds]: [i64; 4]) -> Option<()> {
+pub(crate) fn proto_time(out: &mut Text, [hours, minutes, seconds, nanoseconds]: [i64; 4]) -> Option<()> {
     let is_valid = (0..24).contains(&hours) && (0..60).contains(&minutes) && (0..60).contains(&seconds);
     let part = short_fraction(nanoseconds)?;
     is_valid.then(|| time(out, (hours * 60 + minutes) * 60 + seconds, part))
@@ -88,14 +88,14 @@ pub fn duration(bytes: &[u8]) -> Option<[(&'static str, u32); 3]> {
 }
 
 /// Writes a `google.protobuf.Timestamp`. Returns `None` if it is out of range.
-pub fn proto_timestamp(out: &mut Text, seconds: i64, nanoseconds: i64) -> Option<()> {
+pub(crate) fn proto_timestamp(out: &mut Text, seconds: i64, nanoseconds: i64) -> Option<()> {
     date_and_time(out, seconds, short_fraction(nanoseconds)?)?;
     out.push(b'Z');
     Some(())
 }
 
 /// Writes a `google.protobuf.Duration`. Returns `None` if it is out of range, or its parts differ in sign.
-pub fn proto_duration(out: &mut Text, seconds: i64, nanoseconds: i64) -> Option<()> {
+pub(crate) fn proto_duration(out: &mut Text, seconds: i64, nanoseconds: i64) -> Option<()> {
     /// Ten thousand years.
     const MAX_SECONDS: u64 = 315_576_000_000;
     if seconds.unsigned_abs() > MAX_SECONDS || seconds.signum() * nanoseconds.signum() < 0 {

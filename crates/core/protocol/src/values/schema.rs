@@ -107,7 +107,7 @@ impl RecordSchema {
     }
 
     /// Like [`RecordSchema::json`], with the dates, times and decimals of Kafka Connect that a JSON Schema names.
-    pub fn json_schema(text: &str) -> Self {
+    pub(crate) fn json_schema(text: &str) -> Self {
         let outline = serde_json::from_str(text).ok().and_then(|schema| Outline::of_json_schema(&schema));
         Self { outline, ..Self::json() }
     }
@@ -118,7 +118,7 @@ impl RecordSchema {
     }
 
     /// [`RecordSchema::json`], for callers that don't own a schema.
-    pub fn shared_json() -> &'static Self {
+    pub(crate) fn shared_json() -> &'static Self {
         static JSON: LazyLock<RecordSchema> = LazyLock::new(RecordSchema::json);
         &JSON
     }
@@ -137,12 +137,12 @@ impl RecordSchema {
     }
 
     /// Reads an `.avsc` file, or the type in it with a `name`. Types that it doesn't define come from its folder.
-    pub fn avro_file(path: &Path, name: Option<&str>) -> Result<Self, String> {
+    pub(crate) fn avro_file(path: &Path, name: Option<&str>) -> Result<Self, String> {
         Self::of_avro(&avro::read_file(path, name)?).map_err(|error| format!("{}: {error}", path.display()))
     }
 
     /// Reads a `.proto` file or a file of descriptors.
-    pub fn protobuf_file(path: &Path, message: Option<&str>) -> Result<Self, String> {
+    pub(crate) fn protobuf_file(path: &Path, message: Option<&str>) -> Result<Self, String> {
         let schema = Self::protobuf(&Definitions::from_file(path)?, message);
         let schema = schema.and_then(|schema| schema.root.map(|_| schema).ok_or_else(|| "no messages".to_owned()));
         schema.map_err(|error| format!("{}: {error}", path.display()))
@@ -172,7 +172,7 @@ impl RecordSchema {
 
     /// Notes that data didn't select a type.
     #[inline]
-    pub fn note_default_root(&self) {
+    pub(crate) fn note_default_root(&self) {
         if let Some((_, is_made)) = &self.choice
             && !is_made.load(Ordering::Relaxed)
         {
@@ -206,12 +206,12 @@ impl RecordSchema {
     /// The type that Avro's specification prescribes, if Confluent's serializers use another one: they write the
     /// schema `bytes` without a length.
     #[inline]
-    pub fn standard_root(&self) -> Option<&Struct> {
+    pub(crate) fn standard_root(&self) -> Option<&Struct> {
         self.standard_root.map(|id| self.plan.structure(id))
     }
 
     /// The type of data that selects `selected`.
-    pub fn root_or<'s>(&'s self, selected: Option<&'s Struct>) -> Option<&'s Struct> {
+    pub(crate) fn root_or<'s>(&'s self, selected: Option<&'s Struct>) -> Option<&'s Struct> {
         if self.is_pinned { self.root() } else { selected }
     }
 
@@ -231,12 +231,12 @@ impl RecordSchema {
     }
 
     /// The message with a number of AWS Glue.
-    pub fn message_numbered(&self, number: u32) -> Option<&Struct> {
+    pub(crate) fn message_numbered(&self, number: u32) -> Option<&Struct> {
         self.messages.sorted.get(number as usize).map(|id| self.plan.structure(*id))
     }
 
     /// The message with a full name, or the top-level one with this name in its package.
-    pub fn message_named(&self, name: &[u8]) -> Option<&Struct> {
+    pub(crate) fn message_named(&self, name: &[u8]) -> Option<&Struct> {
         let first = self.message_at(std::iter::once(0));
         let package = first.and_then(|first| first.name.rsplit_once('.')).map(|(package, _)| package.as_bytes());
         let in_package = package.and_then(|package| self.plan.struct_named(&[package, b".", name].concat()));

@@ -26,7 +26,7 @@ const CHECKSUM_LENGTHS: [usize; 3] = [12, 16, 24];
 
 /// A token and its fields.
 #[derive(Debug, PartialEq, Eq)]
-pub struct KerberosToken {
+pub(crate) struct KerberosToken {
     /// The name of the schema in `schemas/layouts` that has its fields.
     pub schema: &'static str,
     /// They cover the token in order.
@@ -47,7 +47,7 @@ pub(crate) enum Piece {
 }
 
 /// Splits a token. `None` if it is of another kind, damaged, incomplete, or followed by other bytes.
-pub fn split_token(token: &[u8]) -> Option<KerberosToken> {
+pub(crate) fn split_token(token: &[u8]) -> Option<KerberosToken> {
     let mut reader = Reader { input: token, pieces: Vec::new() };
     let schema =
         if token.starts_with(&WRAP) { reader.wrap()? } else { reader.inside(APPLICATION, Reader::framed_token)? };
@@ -69,7 +69,7 @@ pub fn starts_like_token(bytes: &[u8]) -> bool {
 /// Like [`starts_like_token`], for a place where no token is expected. The start of a wrap token alone could be the id of
 /// a fetch session, so the length of a checksum has to follow, as in every login (RFC 4752, section 3).
 #[inline]
-pub fn starts_like_token_of_login(bytes: &[u8]) -> bool {
+pub(crate) fn starts_like_token_of_login(bytes: &[u8]) -> bool {
     let has_checksum = || matches!(bytes, [_, _, _, _, 0, length, ..] if CHECKSUM_LENGTHS.contains(&(*length).into()));
     starts_like_token(bytes) && (!bytes.starts_with(&WRAP) || has_checksum())
 }

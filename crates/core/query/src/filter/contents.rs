@@ -74,12 +74,12 @@ impl<'m, 'p> Contents<'m, 'p> {
     }
 
     /// The conditions that are met so far. Those of a record are found by restoring them after it.
-    pub fn met(&mut self) -> &mut ConditionSet {
+    pub(crate) fn met(&mut self) -> &mut ConditionSet {
         &mut self.evaluation.met
     }
 
     /// Takes the elements that were found since the last call.
-    pub fn take_elements(&mut self) -> Elements {
+    pub(crate) fn take_elements(&mut self) -> Elements {
         std::mem::take(&mut self.evaluation.elements)
     }
 

@@ -1,7 +1,7 @@
 //! Which fields a response has from its request, and what is kept of a request for that.
 //!
 //! A response has all fields in the body of its request, unless its own schema has a field of that name. The names of
-//! topics, groups and other [subjects](super::Extent::is_subject) are those of both messages, because a response may
+//! topics, groups and other subjects are those of both messages, because a response may
 //! leave out what it is about. Only the results of conditions are kept, never the body.
 
 use std::sync::{Arc, OnceLock};

@@ -23,7 +23,7 @@ pub enum Unsearched {
 
 impl Unsearched {
     /// Why records of a message are missing. That explains any fault in them, so it is asked first.
-    pub fn if_incomplete(message: &Message<'_, '_>) -> Option<Self> {
+    pub(crate) fn if_incomplete(message: &Message<'_, '_>) -> Option<Self> {
         let reason = match message.cut() {
             None if !message.lacks_records() => return None,
             Some(Cut::Close) => Self::CutOff,

@@ -59,7 +59,7 @@ impl ConditionSet {
     }
 
     #[inline(always)]
-    pub fn has_several(self) -> bool {
+    pub(crate) fn has_several(self) -> bool {
         self.0 & self.0.wrapping_sub(1) != 0
     }
 

@@ -509,7 +509,7 @@ impl Captures {
     }
 
     /// Whether [`Captures::next`] will return without waiting for input.
-    pub fn is_ready(&self) -> bool {
+    pub(crate) fn is_ready(&self) -> bool {
         self.pending_inputs().all(Input::is_ready)
     }
 
@@ -583,7 +583,7 @@ impl Captures {
         self.system_buffer = Some(bytes);
     }
 
-    /// Limits the temporary copy of each capture that is added afterwards, see [`Spool::with_limit`].
+    /// Limits the temporary copy of each capture that is added afterwards, see `Spool::with_limit`.
     pub fn limit_spools(&mut self, bytes: u64) {
         self.spool_limit = Some(bytes);
     }
@@ -603,7 +603,7 @@ impl Captures {
 
     /// Whether the next packet may take long, so that results shouldn't wait for it. `last_packet` is the time of the
     /// one before it.
-    pub fn is_stalled(&mut self, last_packet: Time) -> bool {
+    pub(crate) fn is_stalled(&mut self, last_packet: Time) -> bool {
         self.pending.iter().any(|capture| {
             let input = self.inputs.get_mut(usize::from(*capture));
             input.is_some_and(|input| !input.is_ready() && input.arrival.is_stalled(last_packet))

@@ -118,7 +118,7 @@ impl Names {
     }
 
     /// The processes of the connections that were read so far.
-    pub fn processes(&self) -> &Processes {
+    pub(crate) fn processes(&self) -> &Processes {
         &self.shared.processes
     }
 

@@ -96,9 +96,9 @@ impl LinkType {
     /// Ethernet.
     pub const ETHERNET: Self = Self(1);
     /// IP without a link layer, as numbered on most systems.
-    pub const RAW_12: Self = Self(12);
+    pub(crate) const RAW_12: Self = Self(12);
     /// IP without a link layer, as numbered on `OpenBSD`.
-    pub const RAW_14: Self = Self(14);
+    pub(crate) const RAW_14: Self = Self(14);
     /// IP without a link layer.
     pub const RAW: Self = Self(101);
     /// Wi-Fi, which isn't supported.
@@ -108,9 +108,9 @@ impl LinkType {
     /// Linux cooked capture, version 1.
     pub const LINUX_SLL: Self = Self(113);
     /// A number for private use, which macOS uses for [`LinkType::PKTAP`].
-    pub const USER2: Self = Self(149);
+    pub(crate) const USER2: Self = Self(149);
     /// IPv4 without a link layer.
-    pub const IPV4: Self = Self(228);
+    pub(crate) const IPV4: Self = Self(228);
     /// IPv6 without a link layer.
     pub const IPV6: Self = Self(229);
     /// Packets logged by Linux's packet filter.

@@ -12,7 +12,7 @@ const MAX_ENTRIES: usize = 1 << 18;
 
 /// The processes of the packets that were read so far.
 #[derive(Debug, Default)]
-pub struct Processes(RwLock<Tables>);
+pub(crate) struct Processes(RwLock<Tables>);
 
 #[derive(Debug, Default)]
 struct Tables {
@@ -32,7 +32,7 @@ struct Entry {
 
 impl Processes {
     /// The process of a direction, as the packets up to a number have it.
-    pub fn of(&self, source: SocketAddr, destination: SocketAddr, packet: u64) -> Option<Arc<Process>> {
+    pub(crate) fn of(&self, source: SocketAddr, destination: SocketAddr, packet: u64) -> Option<Arc<Process>> {
         let tables = self.0.read().unwrap_or_else(PoisonError::into_inner);
         let entries = tables.directions.get(&(source, destination))?;
         let known = entries.partition_point(|entry| entry.first_packet <= packet);

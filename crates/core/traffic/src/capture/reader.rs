@@ -85,7 +85,7 @@ impl<R: Read> CaptureReader<R> {
 
     /// Stores host and interface names of the file in `names`. `capture` is the name of the file itself.
     #[must_use]
-    pub fn with_names(mut self, names: Names, capture: &str) -> Self {
+    pub(crate) fn with_names(mut self, names: Names, capture: &str) -> Self {
         names.add_capture();
         if let Format::PcapNg(pcapng) = &mut self.format {
             pcapng.use_names(names, capture);
@@ -301,7 +301,7 @@ impl<R: Read> CaptureReader<R> {
     }
 
     /// Whether the next packet, or the end, can be returned without reading more input.
-    pub fn is_ready(&self) -> bool {
+    pub(crate) fn is_ready(&self) -> bool {
         self.is_finished || self.next.is_some() || self.missing_bytes() == Some(0)
     }
 

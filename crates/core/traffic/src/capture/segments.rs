@@ -39,7 +39,7 @@ pub struct Segments {
 
 impl Segments {
     /// Skips packets with a wrong TCP or IPv4 header checksum. Truncated packets aren't checked.
-    pub fn verify_checksums(&mut self) {
+    pub(crate) fn verify_checksums(&mut self) {
         self.verify_checksums = true;
     }
 
@@ -123,7 +123,7 @@ impl Segments {
     }
 
     /// Number of fragments whose datagram was never complete.
-    pub fn lost_fragments(&self) -> u64 {
+    pub(crate) fn lost_fragments(&self) -> u64 {
         self.fragments.lost()
     }
 }

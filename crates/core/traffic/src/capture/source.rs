@@ -151,7 +151,7 @@ impl Source {
         }
     }
 
-    /// For a [spool with a limit](Spool::with_limit), how many of its latest bytes can be read.
+    /// For a spool with a limit, how many of its latest bytes can be read.
     pub fn capacity(&self) -> Option<u64> {
         let extent = self.extent()?;
         Some(extent.capacity? - extent.lead)
@@ -258,11 +258,11 @@ impl Spool {
     ///
     /// # Errors
     /// When the file can't be created.
-    pub fn with_limit(limit: Option<u64>) -> io::Result<Self> {
+    pub(crate) fn with_limit(limit: Option<u64>) -> io::Result<Self> {
         Self::create(&BUDGET, limit, false)
     }
 
-    /// As [`Spool::with_limit`], for a writer that may be ahead of the reader by as many bytes as are kept behind it.
+    /// As `Spool::with_limit`, for a writer that may be ahead of the reader by as many bytes as are kept behind it.
     pub fn with_lead(limit: Option<u64>) -> io::Result<Self> {
         Self::create(&BUDGET, limit, true)
     }

@@ -76,7 +76,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
 
     /// Passes on the messages that are held back for their order, if the input is [stalled](Captures::is_stalled).
     /// Returns whether it is. With `is_waiting`, that is checked even if no messages are held back.
-    pub fn release_if_stalled(&mut self, captures: &mut Captures, is_waiting: bool) -> bool
+    pub(crate) fn release_if_stalled(&mut self, captures: &mut Captures, is_waiting: bool) -> bool
     where
         S: Sized,
     {
@@ -193,7 +193,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         self.segments.keep(spool, source);
     }
 
-    /// Stores decrypted data, see [`TlsDecryptor::keep`].
+    /// Stores decrypted data, see `TlsDecryptor::keep`.
     pub fn keep_plaintext(&mut self, spool: Spool, source: u16) {
         self.tls_stage().keep(spool, source);
     }

@@ -1,6 +1,6 @@
 //! Decrypts TLS connections with key logs.
 //!
-//! [`TlsDecryptor`] sits between the [`Reassembler`](super::Reassembler) and a sink. Connections without TLS pass
+//! `TlsDecryptor` sits between the [`Reassembler`](super::Reassembler) and a sink. Connections without TLS pass
 //! through unchanged. For the others, the sink gets the plaintext as separate streams: offsets count plaintext bytes,
 //! and data comes with the packet that completed its record. If a connection can't be decrypted, the sink doesn't learn
 //! of it, and [`Counters`] say why.
@@ -38,7 +38,7 @@ mod suite;
 
 pub use certificate::Certificate;
 pub use context::{Counters, WithoutHellos};
-pub use decrypting::TlsDecryptor;
+pub(crate) use decrypting::TlsDecryptor;
 pub(crate) use handshake::body_length;
 pub use handshake::tls_record_length;
 pub use hellos::OpenHellos;

@@ -32,7 +32,8 @@ use kafkascope_query::exchange::{Exchange, Outcome};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Unanswered};
 
 pub use self::activity::{Activity, RemovedVersions};
-pub use self::ages::{Ages, NewBatch, OldestRecord, RecordAges};
+pub(crate) use self::ages::NewBatch;
+pub use self::ages::{Ages, OldestRecord, RecordAges};
 pub use self::calls::{Calls, carries_records};
 pub(crate) use self::clock::fraction_of;
 pub use self::clock::{Clock, State, Totals};

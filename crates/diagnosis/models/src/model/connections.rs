@@ -79,7 +79,11 @@ impl Connections {
     ///
     /// With `is_selected_time`, the result is limited to the connections with messages that match the filter, and the
     /// connections that the same hosts failed to set up at a selected time.
-    pub fn of_kafka(&self, brokers: &Brokers<'_>, is_selected_time: Option<&dyn Fn(Time) -> bool>) -> Vec<&Connection> {
+    pub(crate) fn of_kafka(
+        &self,
+        brokers: &Brokers<'_>,
+        is_selected_time: Option<&dyn Fn(Time) -> bool>,
+    ) -> Vec<&Connection> {
         let mut connections: Vec<_> = self.all.iter().filter(|connection| brokers.serves(connection)).collect();
         if let Some(is_selected_time) = is_selected_time {
             let selected = connections.iter().filter(|connection| connection.is_selected);

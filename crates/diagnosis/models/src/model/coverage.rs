@@ -117,7 +117,7 @@ impl Coverage {
         self.last_packet
     }
 
-    pub fn use_spans(&mut self, spans: Arc<Spans>) {
+    pub(crate) fn use_spans(&mut self, spans: Arc<Spans>) {
         self.invalidate_clients();
         self.spans = spans;
     }

@@ -56,7 +56,7 @@ impl<'p> Follower<'p> {
 
     /// Creates a follower for the traffic from `start` on, which only knows who is connected.
     #[must_use]
-    pub fn successor(&self, start: Time) -> Self {
+    pub(crate) fn successor(&self, start: Time) -> Self {
         let mut next = Self::new(self.needs);
         let Models { names, connections, coverage, .. } = &self.models;
         next.models.connections = connections.successor(start, |name| next.models.names.adopt(names, name));
@@ -121,14 +121,14 @@ impl<'p> Follower<'p> {
     }
 
     /// Names the topic ids for which the fetches and commits of a client leave only one possibility.
-    pub fn infer_topics(&mut self) {
+    pub(crate) fn infer_topics(&mut self) {
         let inferences = self.models.partitions.infer_topics(&self.models.names);
         self.models.names.infer(&inferences);
     }
 
     /// Adds what was counted under the id of a topic before its name was known to the rest of that topic, and then
     /// finds out which lags are exact.
-    pub fn unite_topics(&mut self) {
+    pub(crate) fn unite_topics(&mut self) {
         self.models.coverage.invalidate_clients();
         let successors = self.models.names.successors();
         if !successors.is_empty() {

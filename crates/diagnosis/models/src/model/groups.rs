@@ -48,7 +48,8 @@ pub use self::memberships::{MemberJoin, MemberLeave, Membership};
 pub use self::owners::{Owners, Tenure};
 pub use self::protocol::{GroupProtocol, is_heartbeat};
 pub use self::rebalance::{Cause, Durations, Rebalance};
-pub use self::rejected_commits::{REBALANCE_ERRORS, RejectedCommits};
+pub(crate) use self::rejected_commits::REBALANCE_ERRORS;
+pub use self::rejected_commits::RejectedCommits;
 use super::coverage::Coverage;
 use super::partitions::DELETE_GROUPS;
 use crate::observation::{Field, Instance, Needs, Observation, Place, Row, Symbol, Symbols};
@@ -77,7 +78,7 @@ pub struct Groups {
 
 /// What other models need to know about a response of a coordinator.
 #[derive(Debug, Default)]
-pub struct GroupNews {
+pub(crate) struct GroupNews {
     pub rebalance: Option<NewRebalance>,
     /// The client that got an assignment.
     pub assigned: Option<Instance>,
@@ -85,9 +86,9 @@ pub struct GroupNews {
 
 /// A rebalance that a response is the first to show.
 #[derive(Debug, Clone, Copy)]
-pub struct NewRebalance {
+pub(crate) struct NewRebalance {
     pub group: Symbol,
-    /// For [`Groups::rebalance`]. Later responses complete it.
+    /// For `Groups::rebalance`. Later responses complete it.
     pub position: usize,
 }
 
@@ -123,7 +124,7 @@ impl Groups {
     }
 
     /// The rebalance that a [`NewRebalance`] has announced, unless no captured member has taken part in it.
-    pub fn rebalance(&self, position: usize) -> Option<&Rebalance> {
+    pub(crate) fn rebalance(&self, position: usize) -> Option<&Rebalance> {
         self.rebalances.get(position).filter(|rebalance| !rebalance.is_doubtful)
     }
 

@@ -46,8 +46,10 @@ use kafkascope_protocol::dissect::ClusterKey;
 pub use self::address::{HostPort, address_of};
 pub use self::cluster::Cluster;
 pub use self::delays::{Delays, SlowResponse};
-pub use self::departure::{Departure, LostContact, SHUTDOWN};
-pub use self::followers::{Divergence, Followers, Replica, ReplicaFetcher, ReplicaProgress, ReplicaSilence, SlowFetch};
+pub(crate) use self::departure::LostContact;
+pub use self::departure::{Departure, SHUTDOWN};
+pub(crate) use self::followers::ReplicaFetcher;
+pub use self::followers::{Divergence, Followers, Replica, ReplicaProgress, ReplicaSilence, SlowFetch};
 use self::leaders::Leaders;
 pub use self::leadership::{Leadership, Reassignment};
 pub use self::node::{Absence, ClusterNode, Downtime};
@@ -80,7 +82,7 @@ pub struct Nodes {
 
 /// The ids of a leader in another rack than a consumer's, and of an in-sync follower in the consumer's rack.
 #[derive(Debug, Clone, Copy)]
-pub struct NearerReplica {
+pub(crate) struct NearerReplica {
     pub leader: i64,
     pub follower: i64,
 }
@@ -230,7 +232,7 @@ impl Nodes {
     }
 
     /// The period from the first to the last answered fetch of any follower.
-    pub fn replication_period(&self) -> Option<(Time, Time)> {
+    pub(crate) fn replication_period(&self) -> Option<(Time, Time)> {
         let periods = self.followers.fetchers().filter_map(|(_, fetcher)| fetcher.responses.times);
         periods.reduce(|(start, end), (first, last)| (start.min(first), end.max(last)))
     }

@@ -100,7 +100,7 @@ pub struct Observations<'p> {
 
 impl<'p> Observations<'p> {
     /// Takes back what was read from a message that no model needs.
-    pub fn discard(&mut self, Observed(half): Observed<'p>) {
+    pub(crate) fn discard(&mut self, Observed(half): Observed<'p>) {
         self.spare.extend(Some(half).filter(|half| half.data.is_reusable()));
     }
 
@@ -125,7 +125,7 @@ impl<'p> Observations<'p> {
 
     /// A copy for a second follower.
     #[must_use]
-    pub fn duplicate(&self) -> Self {
+    pub(crate) fn duplicate(&self) -> Self {
         Self { names: self.names.clone(), topics: self.topics.clone(), items: self.items.clone(), ..Self::default() }
     }
 

@@ -51,7 +51,7 @@ pub use self::cursors::{Cursor, Cursors};
 pub(crate) use self::freshness::EDGE;
 use self::freshness::Freshness;
 pub use self::lag::{Consumers, Lag, LagScope, PartitionLag, sum_of_lags};
-pub use self::landmarks::{Contrast, Landmark, Landmarks};
+pub use self::landmarks::{Contrast, Landmark};
 pub use self::log::{Cut, Log, Truncation};
 pub use self::out_of_range::OutOfRange;
 pub(crate) use self::partition::MAX_REPLICATION;
@@ -59,9 +59,9 @@ pub use self::partition::Partition;
 pub use self::position::{Delivery, FirstStart, Position, Repeats, short_commits};
 pub use self::positions::Positions;
 pub(crate) use self::reading::MAX_OVERTAKING;
-pub use self::reading::{FetchStart, Moves, Reading};
+pub use self::reading::{FetchStart, Reading};
 use self::send_times::SendTimes;
-pub use self::sessions::{ConsumerSession, SessionReading, Sessions, Starved};
+pub use self::sessions::{SessionReading, Sessions, Starved};
 pub use self::topic::{Topic, Volume};
 pub use self::values::*;
 use self::wire::{Boundary, boundaries, valid_offset};
@@ -111,17 +111,17 @@ impl Partitions {
     }
 
     /// The share consumers, with each partition that they have asked for.
-    pub fn share_consumers(&self) -> impl Iterator<Item = (Instance, Place)> {
+    pub(crate) fn share_consumers(&self) -> impl Iterator<Item = (Instance, Place)> {
         self.share_fetches.rows().map(|(key, ())| *key)
     }
 
     /// When a fetched batch was sent by its producer, if that was captured.
-    pub fn produced(&self, place: Place, batch: &Batch) -> Option<Time> {
+    pub(crate) fn produced(&self, place: Place, batch: &Batch) -> Option<Time> {
         self.send_times.get(place, &self.get(place)?.batches, batch)
     }
 
     /// The offsets that a Produce response assigns to the first records of its partitions.
-    pub fn assigned_offsets(response: &Observation<'_>) -> impl Iterator<Item = (Place, Offset)> {
+    pub(crate) fn assigned_offsets(response: &Observation<'_>) -> impl Iterator<Item = (Place, Offset)> {
         response.rows_with(Field::BaseOffset).filter_map(|(row, base)| {
             let base = Offset::new(base.int());
             if !base.is_valid() || row.get(Field::Error).is_some() {

@@ -15,7 +15,7 @@ pub struct Distinct {
 }
 
 impl Distinct {
-    pub fn of_topics(names: &Symbols, topics: impl IntoIterator<Item = Symbol>) -> Self {
+    pub(crate) fn of_topics(names: &Symbols, topics: impl IntoIterator<Item = Symbol>) -> Self {
         let mut distinct = Self::default();
         let mut seen = HashSet::default();
         for topic in topics {

@@ -115,7 +115,7 @@ impl Shape {
         Self { traits: self.traits & !other.traits, ..self }
     }
 
-    pub fn has_traits(self) -> bool {
+    pub(crate) fn has_traits(self) -> bool {
         self.traits != 0
     }
 

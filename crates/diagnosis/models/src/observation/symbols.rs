@@ -404,7 +404,7 @@ impl Symbols {
     }
 
     /// Adds a condition for a client to a filter.
-    pub fn client_condition(&self, filter: &mut String, client: Client) {
+    pub(crate) fn client_condition(&self, filter: &mut String, client: Client) {
         match client {
             Client::Id(id) => self.condition(filter, "client_id", id),
             Client::Address(address) => drop(write!(filter, "client={address} ")),

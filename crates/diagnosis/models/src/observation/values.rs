@@ -145,7 +145,7 @@ impl Defect {
 }
 
 impl Detail {
-    pub fn defect(&self) -> Defect {
+    pub(crate) fn defect(&self) -> Defect {
         match self {
             Self::Misfit(_) | Self::NotScalar(..) => Defect::Misfit,
             Self::Empty | Self::NoId | Self::UnknownGuid => Defect::Unframed,

@@ -11,7 +11,7 @@ pub fn frame_length(bytes: &[u8]) -> Option<usize> {
 }
 
 /// Whether the bytes are complete frames.
-pub fn is_chain(mut bytes: &[u8]) -> bool {
+pub(crate) fn is_chain(mut bytes: &[u8]) -> bool {
     while !bytes.is_empty() {
         match frame_length(bytes).and_then(|length| bytes.get(length..)) {
             Some(rest) => bytes = rest,

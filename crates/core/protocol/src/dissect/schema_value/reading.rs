@@ -236,7 +236,7 @@ impl<'p> Reading<'p> {
 
     /// The compressed data of a key or value, if it has any.
     #[inline]
-    pub fn compressed(self, bytes: &[u8]) -> Option<&[u8]> {
+    pub(crate) fn compressed(self, bytes: &[u8]) -> Option<&[u8]> {
         let is_compressed =
             matches!((self.framing, self.shape), (Framing::Glue { is_compressed: true, .. }, Shape::Data));
         if is_compressed { bytes.get(self.framing.size()..) } else { None }

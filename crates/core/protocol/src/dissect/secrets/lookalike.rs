@@ -17,12 +17,12 @@ const MAX_SUFFIX: usize = 4;
 const MAX_EXAMINED: usize = 4096;
 
 /// Finds a token near the start of some bytes. Returns an offset in it that comes before any secret.
-pub fn find_token(bytes: &[u8]) -> Option<usize> {
+pub(crate) fn find_token(bytes: &[u8]) -> Option<usize> {
     let bytes = bytes.get(..MAX_EXAMINED).unwrap_or(bytes);
     find_marker(bytes).or_else(|| Some(find_plain(bytes)?.separator))
 }
 
-/// Like [`find_token`], for bytes that claim to be something harmless. Names and numbers next to a mistake can resemble a
+/// Like `find_token`, for bytes that claim to be something harmless. Names and numbers next to a mistake can resemble a
 /// token of PLAIN, which is no evidence unless the token has its own length before it.
 pub fn is_token(bytes: &[u8]) -> bool {
     let bytes = bytes.get(..MAX_EXAMINED).unwrap_or(bytes);

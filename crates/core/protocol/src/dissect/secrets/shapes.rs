@@ -110,7 +110,7 @@ pub(super) fn has_token_in_header(message: &[u8], missing: u32) -> bool {
 }
 
 /// The body of a request, with the tagged fields of its header. Whether it has these depends on its API key.
-pub fn after_client_id(message: &[u8]) -> Option<&[u8]> {
+pub(crate) fn after_client_id(message: &[u8]) -> Option<&[u8]> {
     let head = RequestHead::read(message)?;
     message.get(FIXED_HEADER + head.client_id.map_or(0, <[u8]>::len)..)
 }

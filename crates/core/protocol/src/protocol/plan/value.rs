@@ -39,7 +39,7 @@ pub enum Encoding {
     Symbol,
     /// Zigzag index of one of the [branches](Plan::union), then its value.
     Union,
-    /// Blocks of [elements](Plan::block_element), each with a count; the last one is empty.
+    /// Blocks of elements, each with a count; the last one is empty.
     Array,
     /// Like an array of structs with a key and a value.
     Map,
@@ -193,7 +193,7 @@ impl Struct {
     }
 
     /// The oneof that one of the struct's fields belongs to.
-    pub fn oneof(&self, field: &Field) -> Option<u32> {
+    pub(crate) fn oneof(&self, field: &Field) -> Option<u32> {
         *self.oneofs.get(field.declared_index as usize)?
     }
 }
@@ -220,7 +220,7 @@ impl Plan {
 
     /// The name of a union's branch, if its JSON looks like that of another.
     #[inline]
-    pub fn branch_name(&self, union: u32, branch: usize) -> Option<&str> {
+    pub(crate) fn branch_name(&self, union: u32, branch: usize) -> Option<&str> {
         self.value_types.as_ref()?.branch_names.get(union as usize)?.get(branch)?.as_deref()
     }
 
@@ -232,13 +232,13 @@ impl Plan {
 
     /// Whether the readable form of a key or value may differ from its JSON form.
     #[inline]
-    pub fn has_readable_form(&self) -> bool {
+    pub(crate) fn has_readable_form(&self) -> bool {
         self.value_types.as_ref().is_some_and(|types| types.has_readable_form)
     }
 
     /// The element of an [`Encoding::Array`] or [`Encoding::Map`], by the number of its type.
     #[inline]
-    pub fn block_element(&self, index: u32) -> &Element {
+    pub(crate) fn block_element(&self, index: u32) -> &Element {
         self.element(ElementId(index))
     }
 
@@ -248,14 +248,14 @@ impl Plan {
     }
 
     /// Finds a struct of a key or value by its full name.
-    pub fn struct_named(&self, name: &[u8]) -> Option<&Struct> {
+    pub(crate) fn struct_named(&self, name: &[u8]) -> Option<&Struct> {
         self.value_types.as_ref()?.structs_by_name.get(name).map(|id| self.structure(*id))
     }
 }
 
 /// Builds the plan of record keys or values. Structs are declared before they get fields, so they can be recursive.
 #[derive(Debug)]
-pub struct ValuePlanBuilder {
+pub(crate) struct ValuePlanBuilder {
     plan: Plan,
     types: ValueTypes,
     /// Fields and elements so far.
@@ -271,7 +271,7 @@ const MAX_ABOUT: usize = 500;
 
 impl ValuePlanBuilder {
     /// Starts a plan that is named after its format.
-    pub fn new(name: &str) -> Self {
+    pub(crate) fn new(name: &str) -> Self {
         let plan = Plan {
             name: name.into(),
             kind: SchemaKind::Data,
@@ -293,7 +293,7 @@ impl ValuePlanBuilder {
     }
 
     /// Checks the length of a name, and escapes it: a schema can be as hostile as a capture.
-    pub fn name(name: &str) -> Result<Box<str>, String> {
+    pub(crate) fn name(name: &str) -> Result<Box<str>, String> {
         if name.len() > MAX_NAME {
             return Err(format!("a name is longer than {MAX_NAME} bytes"));
         }
@@ -301,7 +301,7 @@ impl ValuePlanBuilder {
     }
 
     /// Adds a struct without fields. `unordered` is for Protocol Buffers.
-    pub fn declare(&mut self, name: &str, form: Form, unordered: bool) -> Result<StructId, String> {
+    pub(crate) fn declare(&mut self, name: &str, form: Form, unordered: bool) -> Result<StructId, String> {
         self.count_member()?;
         let id = StructId(self.plan.structs.len() as u32);
         self.types.structs_by_name.entry(name.as_bytes().into()).or_insert(id);
@@ -311,7 +311,7 @@ impl ValuePlanBuilder {
     }
 
     /// Sets the fields of a struct, each with its oneof. Either all of them have tags or none.
-    pub fn define(&mut self, id: StructId, members: Vec<(Field, Option<u32>)>) {
+    pub(crate) fn define(&mut self, id: StructId, members: Vec<(Field, Option<u32>)>) {
         let (mut fields, oneofs): (Vec<Field>, Vec<Option<u32>>) = members.into_iter().unzip();
         for (index, field) in (0..).zip(&mut fields) {
             field.declared_index = index;
@@ -325,7 +325,7 @@ impl ValuePlanBuilder {
     }
 
     /// Creates a field. Without a name, it is that of a [`Form::Bare`] struct.
-    pub fn field(&mut self, name: Option<&str>, ty: Type, about: Option<&str>) -> Result<Field, String> {
+    pub(crate) fn field(&mut self, name: Option<&str>, ty: Type, about: Option<&str>) -> Result<Field, String> {
         self.count_member()?;
         self.note_use(ty);
         if name == Some("") {
@@ -358,7 +358,7 @@ impl ValuePlanBuilder {
     }
 
     /// Creates an element.
-    pub fn element(&mut self, ty: Type) -> Result<Element, String> {
+    pub(crate) fn element(&mut self, ty: Type) -> Result<Element, String> {
         self.count_member()?;
         self.note_use(ty);
         let name = self.type_name(ty).into();
@@ -366,31 +366,31 @@ impl ValuePlanBuilder {
     }
 
     /// The type of a repeated field.
-    pub fn repeated(&mut self, element: Element) -> Type {
+    pub(crate) fn repeated(&mut self, element: Element) -> Type {
         self.plan.elements.push(element);
         Type::Array(ElementId(self.plan.elements.len() as u32 - 1))
     }
 
     /// The type of an [`Encoding::Array`] or [`Encoding::Map`].
-    pub fn blocks(&mut self, encoding: Encoding, element: Element) -> Type {
+    pub(crate) fn blocks(&mut self, encoding: Encoding, element: Element) -> Type {
         self.plan.elements.push(element);
         Type::Value(encoding, Logical::None, self.plan.elements.len() as u32 - 1)
     }
 
     /// The type of an [`Encoding::Group`].
-    pub fn group(id: StructId) -> Type {
+    pub(crate) fn group(id: StructId) -> Type {
         Type::Value(Encoding::Group, Logical::None, id.0)
     }
 
     /// The type of an [`Encoding::Union`].
-    pub fn union(&mut self, union: Union) -> Type {
+    pub(crate) fn union(&mut self, union: Union) -> Type {
         self.types.unions.push(union);
         self.types.branch_names.push(Box::default());
         Type::Value(Encoding::Union, Logical::None, self.types.unions.len() as u32 - 1)
     }
 
     /// Like [`union`](Self::union), with names for the branches that their JSON doesn't tell.
-    pub fn named_union(&mut self, union: Union, names: &[Option<String>]) -> Result<Type, String> {
+    pub(crate) fn named_union(&mut self, union: Union, names: &[Option<String>]) -> Result<Type, String> {
         let ty = self.union(union);
         self.types.has_readable_form |= names.iter().any(Option::is_some);
         if let Some(own) = self.types.branch_names.last_mut() {
@@ -400,25 +400,25 @@ impl ValuePlanBuilder {
     }
 
     /// The type of an integer or of bytes that stand for something else.
-    pub fn with_semantic(&mut self, encoding: Encoding, semantic: Semantic) -> Type {
+    pub(crate) fn with_semantic(&mut self, encoding: Encoding, semantic: Semantic) -> Type {
         self.types.semantics.push(semantic);
         Type::Value(encoding, Logical::None, self.types.semantics.len() as u32)
     }
 
     /// Sets what a struct stands for, before other structs use it.
-    pub fn set_semantic(&mut self, id: StructId, semantic: Semantic) {
+    pub(crate) fn set_semantic(&mut self, id: StructId, semantic: Semantic) {
         if let Some(structure) = self.plan.structs.get_mut(id.0 as usize) {
             structure.semantic = Some(semantic);
         }
     }
 
     /// See [`Plan::semantic`].
-    pub fn semantic(&self, ty: Type) -> Option<Semantic> {
+    pub(crate) fn semantic(&self, ty: Type) -> Option<Semantic> {
         self.types.semantic(&self.plan, ty)
     }
 
     /// The type of an [`Encoding::Symbol`] or [`Encoding::Enum`].
-    pub fn symbols<'s>(
+    pub(crate) fn symbols<'s>(
         &mut self,
         encoding: Encoding,
         name: &str,
@@ -432,7 +432,7 @@ impl ValuePlanBuilder {
     }
 
     /// Returns the plan.
-    pub fn finish(self) -> Plan {
+    pub(crate) fn finish(self) -> Plan {
         Plan { value_types: Some(Box::new(self.types)), ..self.plan }
     }
 

@@ -178,7 +178,7 @@ pub struct ExchangeFacts {
 
 impl Extent {
     /// Whether the topics, partitions, batches, records or headers of one message can have different values.
-    pub fn is_within_message(self) -> bool {
+    pub(crate) fn is_within_message(self) -> bool {
         match self {
             Self::Client | Self::Connection | Self::Message | Self::Entity => false,
             Self::Topic | Self::Partition | Self::Batch(_) | Self::Record | Self::AnyElement => true,
@@ -186,7 +186,7 @@ impl Extent {
     }
 
     /// Whether the value names something that an exchange is about, whichever of its messages has it.
-    pub fn is_subject(self) -> bool {
+    pub(crate) fn is_subject(self) -> bool {
         matches!(self, Self::Entity | Self::Topic | Self::Partition | Self::Batch(BatchValue::ProducerId))
     }
 

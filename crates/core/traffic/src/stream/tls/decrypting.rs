@@ -26,7 +26,7 @@ const MAX_QUEUED: usize = 64 << 20;
 const MIN_QUEUE: usize = 128 << 10;
 
 /// Decrypts TLS connections for a sink, and passes all others through.
-pub struct TlsDecryptor<S: ?Sized> {
+pub(crate) struct TlsDecryptor<S: ?Sized> {
     /// TLS connections, and those without data so far.
     connections: HashMap<ConnectionId, State>,
     /// Undecided connections with data, by its earliest time.
@@ -51,7 +51,7 @@ enum State {
 
 impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
     /// Creates a decryptor without secrets.
-    pub fn new(sink: S) -> Self
+    pub(crate) fn new(sink: S) -> Self
     where
         S: Sized,
     {
@@ -81,7 +81,7 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
 
     /// Stores plaintext, so that it can be read again. `source` becomes the source of its
     /// [`Location`](crate::capture::Location).
-    pub fn keep(&mut self, spool: Spool, source: u16) {
+    pub(crate) fn keep(&mut self, spool: Spool, source: u16) {
         self.context.spool = Some((spool, source));
     }
 
@@ -90,17 +90,17 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
     }
 
     /// Replaces the key log.
-    pub fn use_keys(&mut self, keys: KeyLog) {
+    pub(crate) fn use_keys(&mut self, keys: KeyLog) {
         self.context.keys = keys;
     }
 
     /// Adds lines of a key log.
-    pub fn learn(&mut self, secrets: &[u8]) {
+    pub(crate) fn learn(&mut self, secrets: &[u8]) {
         self.context.keys.add(secrets);
     }
 
     /// Announces that the capture may contain secrets, so that connections wait for them.
-    pub fn expect_keys(&mut self) {
+    pub(crate) fn expect_keys(&mut self) {
         self.context.keys.expect();
     }
 
@@ -132,7 +132,7 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
     }
 
     /// Decrypts closed connections whose secrets came late. Call this at the end of the capture.
-    pub fn finish(&mut self) {
+    pub(crate) fn finish(&mut self) {
         self.context.keys.check_files(true);
         self.search_at_end();
         for (connection, end) in std::mem::take(&mut self.closed) {
@@ -151,12 +151,12 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
     }
 
     /// Returns the sink.
-    pub fn sink_mut(&mut self) -> &mut S {
+    pub(crate) fn sink_mut(&mut self) -> &mut S {
         &mut self.context.sink
     }
 
     /// Returns the sink.
-    pub fn sink(&self) -> &S {
+    pub(crate) fn sink(&self) -> &S {
         &self.context.sink
     }
 
@@ -169,7 +169,7 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
     }
 
     /// Returns the number of TLS connections by outcome.
-    pub fn counters(&self) -> Counters {
+    pub(crate) fn counters(&self) -> Counters {
         let Context { keys, counters, .. } = &self.context;
         Counters { invalid_lines: keys.invalid_lines(), dropped_secrets: keys.dropped(), ..counters.clone() }
     }

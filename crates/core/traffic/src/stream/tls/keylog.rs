@@ -165,12 +165,12 @@ impl KeyLog {
     }
 
     /// Number of invalid lines.
-    pub fn invalid_lines(&self) -> u64 {
+    pub(crate) fn invalid_lines(&self) -> u64 {
         self.invalid_lines
     }
 
     /// Number of connections whose secrets were dropped because of the limit.
-    pub fn dropped(&self) -> u64 {
+    pub(crate) fn dropped(&self) -> u64 {
         self.dropped
     }
 

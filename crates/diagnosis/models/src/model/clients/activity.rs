@@ -90,7 +90,7 @@ impl Activity {
     }
 
     /// Whether it is a broker or controller that calls another one.
-    pub fn is_broker(&self) -> bool {
+    pub(crate) fn is_broker(&self) -> bool {
         self.is_replica || self.calls.iter().any(Calls::are_between_brokers)
     }
 

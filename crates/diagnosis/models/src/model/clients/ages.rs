@@ -21,7 +21,7 @@ const MAX_QUEUE_TIME: Duration = Duration::from_seconds(300);
 
 /// A batch none of whose records were sent before.
 #[derive(Debug, Clone, Copy)]
-pub struct NewBatch<'o, 'p> {
+pub(crate) struct NewBatch<'o, 'p> {
     /// Its partition in the request.
     pub row: Row<'o, 'p>,
     /// When the producer sent its previous batch to that partition.
@@ -72,7 +72,7 @@ impl RecordAges {
     }
 
     /// An estimate of the median, which is right if the records of a batch came at a steady pace.
-    pub fn middle_of_median_range(&self) -> Option<Duration> {
+    pub(crate) fn middle_of_median_range(&self) -> Option<Duration> {
         let (lowest, highest) = self.median_range()?.into_inner();
         Some(lowest + (highest - lowest) / 2)
     }
@@ -116,7 +116,7 @@ struct WaitingBatch<'o, 'p> {
 
 impl Ages {
     /// Whether nothing shows that the timestamps of sent records are rounded, replayed, or copied from fetched ones.
-    pub fn may_be_own(&self) -> bool {
+    pub(crate) fn may_be_own(&self) -> bool {
         /// Only the bounds of batches are compared, so few copies are recognized, and some match by chance.
         const MAX_COPIED_PERCENT: u64 = 25;
 
@@ -132,7 +132,7 @@ impl Ages {
     }
 
     /// Whether the usual ages of sent records are the times that they have spent in the producer.
-    pub fn are_fresh(&self) -> bool {
+    pub(crate) fn are_fresh(&self) -> bool {
         self.batches.median().is_some_and(|age| age < MAX_QUEUE_TIME && self.is_wait(age))
     }
 

@@ -43,7 +43,7 @@ impl Library {
     }
 
     /// Recognizes a library by the client id that it uses unless the application sets one.
-    pub fn of_client_id(id: &[u8]) -> Option<Self> {
+    pub(crate) fn of_client_id(id: &[u8]) -> Option<Self> {
         match id {
             b"rdkafka" => Some(Self::Librdkafka),
             b"kafkajs" => Some(Self::KafkaJs),

@@ -27,7 +27,7 @@ impl Offset {
     }
 
     /// Kafka sends negative numbers in the place of offsets that don't exist.
-    pub const fn is_valid(self) -> bool {
+    pub(crate) const fn is_valid(self) -> bool {
         self.0 >= 0
     }
 }

@@ -66,7 +66,7 @@ impl Ranges {
     }
 
     /// Whether [`Ranges::len`] may be too low: offsets were added among the forgotten ones, and were taken to be in the set.
-    pub fn is_approximate(&self) -> bool {
+    pub(crate) fn is_approximate(&self) -> bool {
         self.is_approximate
     }
 
@@ -85,7 +85,7 @@ impl Ranges {
     }
 
     /// How many offsets from `start` on are in the set.
-    pub fn count_from(&self, start: Offset) -> u64 {
+    pub(crate) fn count_from(&self, start: Offset) -> u64 {
         self.count(start..Offset::MAX)
     }
 

@@ -44,12 +44,12 @@ impl<'m> Brokers<'m> {
     }
 
     /// Whether a cluster advertises this address, or a name with its port.
-    pub fn advertises(&self, server: SocketAddr) -> bool {
+    pub(crate) fn advertises(&self, server: SocketAddr) -> bool {
         self.addresses.contains(&server) || self.named_ports.contains(&server.port().into())
     }
 
     /// Whether a connection is to a broker. Without messages, the port and the name of the server decide.
-    pub fn serves(&self, connection: &Connection) -> bool {
+    pub(crate) fn serves(&self, connection: &Connection) -> bool {
         if connection.has_messages() {
             return true;
         }
@@ -65,7 +65,7 @@ impl<'m> Brokers<'m> {
 
 impl Connection {
     /// Whether neither its protocol nor the user has ruled Kafka out.
-    pub fn may_be_to_broker(&self) -> bool {
+    pub(crate) fn may_be_to_broker(&self) -> bool {
         !has_other_protocol(self) && self.transport.as_ref().is_none_or(|transport| transport.is_kafka != Some(false))
     }
 }

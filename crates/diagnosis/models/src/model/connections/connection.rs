@@ -184,7 +184,7 @@ impl Connection {
     }
 
     /// Whether the connection may have messages although none was found, because payload was cut off or masked.
-    pub fn may_hide_messages(&self) -> bool {
+    pub(crate) fn may_hide_messages(&self) -> bool {
         let has_unreadable_bytes = |transport: &Transport| transport.total(|sent| sent.unreadable_bytes) > 0;
         !self.has_messages() && self.transport.as_deref().is_some_and(has_unreadable_bytes)
     }

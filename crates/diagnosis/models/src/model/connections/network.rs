@@ -70,7 +70,7 @@ impl LookupRun {
     }
 
     /// The addresses in the answer. A failed lookup has none.
-    pub fn addresses(&self) -> &[IpAddr] {
+    pub(crate) fn addresses(&self) -> &[IpAddr] {
         self.answer.as_deref().unwrap_or_default()
     }
 

@@ -188,12 +188,12 @@ impl Coverage {
     }
 
     /// Whether the capture was taken at the one host of its clients, and so has their requests to all brokers.
-    pub fn is_of_one_host(&self) -> bool {
+    pub(crate) fn is_of_one_host(&self) -> bool {
         self.index().is_some_and(|index| index.vantage.is_of_one_host)
     }
 
     /// Whether the capture has messages between an application on a host and a broker.
-    pub fn has_path(&self, host: IpAddr, broker: SocketAddr) -> bool {
+    pub(crate) fn has_path(&self, host: IpAddr, broker: SocketAddr) -> bool {
         let hosts = self.index().and_then(|index| index.vantage.hosts_by_broker.get(&broker));
         hosts.is_some_and(|hosts| hosts.contains(&host))
     }

@@ -1,6 +1,6 @@
 //! Proof that the capture would have shown something.
 //!
-//! Models ask [`Coverage::between`] while messages arrive. The other questions also depend on the states of TCP, which
+//! Models ask `Coverage::between` while messages arrive. The other questions also depend on the states of TCP, which
 //! arrive in no fixed order with messages, so they are for descriptions and rules.
 
 use kafkascope_base::duration::Duration;
@@ -85,7 +85,7 @@ impl Silence {
     }
 
     /// The connection that the client had used before, if it has changed its connection.
-    pub fn former_connection(self) -> Option<u64> {
+    pub(crate) fn former_connection(self) -> Option<u64> {
         let [old, new] = self.connections;
         (old != new).then_some(old)
     }
@@ -94,7 +94,7 @@ impl Silence {
 impl Coverage {
     /// The time from an earlier message to the current one, unless their connections have missed something since.
     #[inline]
-    pub fn between(&self, from: Moment, now: &Observation<'_>, aspect: Aspect) -> Option<Silence> {
+    pub(crate) fn between(&self, from: Moment, now: &Observation<'_>, aspect: Aspect) -> Option<Silence> {
         let connections = [from.connection, now.connection];
         let is_whole = connections.iter().all(|connection| self.resumed(*connection, aspect) <= from.message);
         is_whole.then_some(Silence { connections, period: Watched { start: from.time, end: now.time } })
@@ -122,7 +122,7 @@ impl Coverage {
     }
 
     /// Whether packets of any connection may be missing from a period without a trace on that connection.
-    pub fn has_hole(&self, (start, end): (Time, Time)) -> bool {
+    pub(crate) fn has_hole(&self, (start, end): (Time, Time)) -> bool {
         start < end && self.next_hole(start).is_some_and(|hole| hole < end)
     }
 

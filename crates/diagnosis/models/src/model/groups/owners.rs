@@ -84,7 +84,7 @@ impl Owners {
     }
 
     /// For how much of a period a client had given up a partition, and not got it back.
-    pub fn time_without(&self, instance: Instance, place: Place, (start, end): (Time, Time)) -> Duration {
+    pub(crate) fn time_without(&self, instance: Instance, place: Place, (start, end): (Time, Time)) -> Duration {
         let within_period = |from: Time, to: Time| (to.min(end) - from.max(start)).max(Duration::ZERO);
         let mut total = Duration::ZERO;
         let mut owned_until = None;

@@ -9,7 +9,7 @@ use crate::model::common::Tally;
 use crate::observation::{Fact, Field, Observation};
 
 /// The errors that tell a member that its group is rebalancing, or has done so.
-pub const REBALANCE_ERRORS: [i64; 4] =
+pub(crate) const REBALANCE_ERRORS: [i64; 4] =
     [ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS, STALE_MEMBER_EPOCH];
 
 /// Asynchronous commits and retries fail together. This is a margin over the default `retry.backoff.ms` of 100 ms.

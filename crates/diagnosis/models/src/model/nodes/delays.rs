@@ -54,7 +54,7 @@ impl SlowResponse {
 }
 
 impl Delays {
-    pub const MAX_SLOWEST: usize = 32;
+    pub(crate) const MAX_SLOWEST: usize = 32;
 
     /// The slowest responses, the slowest first.
     pub fn slowest(&self) -> &[SlowResponse] {

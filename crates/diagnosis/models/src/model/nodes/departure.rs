@@ -20,7 +20,7 @@ const LAST_MOMENT: Duration = Duration::SECOND;
 
 /// A time in which TCP shows that a broker couldn't be reached.
 #[derive(Debug, Clone, Copy)]
-pub struct LostContact {
+pub(crate) struct LostContact {
     /// The end of its work. From then until it was lost, it only held fetches.
     pub busy_until: Time,
     /// When it closed its connections or fell silent.
@@ -38,7 +38,7 @@ impl LostContact {
     }
 }
 
-/// What messages show about a [`LostContact`].
+/// What messages show about a `LostContact`.
 #[derive(Debug, Clone, Copy)]
 pub struct Departure {
     /// The broker had announced a controlled shutdown or, as clients see one, had handed over its partitions.
@@ -53,7 +53,7 @@ pub struct Departure {
 
 impl Nodes {
     /// How the broker at an address went away.
-    pub fn departure(&self, address: SocketAddr, contact: LostContact) -> Departure {
+    pub(crate) fn departure(&self, address: SocketAddr, contact: LostContact) -> Departure {
         let lost = contact.lost;
         let server = self.server(address);
         let was_serving = server.is_some_and(|server| server.serving.any_in(contact.busy_until - LAST_MOMENT, lost));
@@ -78,7 +78,7 @@ impl Nodes {
 
     /// Whether the node at an address had announced a controlled shutdown. If it isn't known which node that is, any one
     /// counts that has just begun.
-    pub fn is_shutting_down(&self, address: SocketAddr, time: Time) -> bool {
+    pub(crate) fn is_shutting_down(&self, address: SocketAddr, time: Time) -> bool {
         if let Some(node) = self.node_at(address) {
             return node.was_shut_down(time);
         }

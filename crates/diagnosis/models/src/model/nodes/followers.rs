@@ -44,7 +44,7 @@ pub struct Divergence {
 
 impl Followers {
     /// The fetchers with the numbers of their connections.
-    pub fn fetchers(&self) -> impl Iterator<Item = (u64, &ReplicaFetcher)> {
+    pub(crate) fn fetchers(&self) -> impl Iterator<Item = (u64, &ReplicaFetcher)> {
         self.fetchers.rows().map(|(connection, fetcher)| (*connection, fetcher))
     }
 
@@ -140,7 +140,7 @@ impl Divergence {
 
 /// The fetches of a follower on one connection.
 #[derive(Debug, Default)]
-pub struct ReplicaFetcher {
+pub(crate) struct ReplicaFetcher {
     /// Who fetches, once a request has said so.
     pub(crate) identity: Option<FetcherIdentity>,
     pub(crate) responses: Tally,

@@ -144,7 +144,7 @@ impl Leadership {
         self.leader.is_some() && !self.in_sync.is_empty() && self.in_sync.len() + adding < self.replicas.len()
     }
 
-    pub fn last_reassignment(&self) -> Option<&Reassignment> {
+    pub(crate) fn last_reassignment(&self) -> Option<&Reassignment> {
         self.reassignment.as_deref()
     }
 

@@ -50,7 +50,7 @@ pub struct Downtime {
 
 impl Downtime {
     /// A margin: clients can see the effects of a shutdown just before the capture has its announcement.
-    pub const ANNOUNCEMENT_MARGIN: Duration = Duration::SECOND;
+    pub(crate) const ANNOUNCEMENT_MARGIN: Duration = Duration::SECOND;
 }
 
 /// An address to which clients were sent for a node.
@@ -92,7 +92,7 @@ impl ClusterNode {
 
     /// The listeners that are known to lead to this node alone. If it has registered several IP addresses, those other than
     /// its host's may be of a load balancer that all nodes share.
-    pub fn own_listeners(&self) -> impl Iterator<Item = &Listener> {
+    pub(crate) fn own_listeners(&self) -> impl Iterator<Item = &Listener> {
         let ip_of = |listener: &Listener| address_of(listener.host.as_bytes());
         let mut ips = self.listeners.iter().filter_map(ip_of);
         let has_several_ips = ips.next().is_some_and(|first| ips.any(|other| other != first));
@@ -175,16 +175,16 @@ impl ClusterNode {
     }
 
     /// The times at which it became active again.
-    pub fn returns(&self) -> impl Iterator<Item = Time> {
+    pub(crate) fn returns(&self) -> impl Iterator<Item = Time> {
         self.downtimes.iter().filter_map(|downtime| downtime.back)
     }
 
-    pub fn first_return_after(&self, time: Time) -> Option<Time> {
+    pub(crate) fn first_return_after(&self, time: Time) -> Option<Time> {
         self.returns().filter(|back| *back > time).min()
     }
 
     /// Whether it had announced a controlled shutdown at a time, and wasn't back from it.
-    pub fn was_shut_down(&self, time: Time) -> bool {
+    pub(crate) fn was_shut_down(&self, time: Time) -> bool {
         self.downtimes.iter().any(|downtime| {
             downtime.is_announced
                 && downtime.began.is_some_and(|began| began - time <= Downtime::ANNOUNCEMENT_MARGIN)

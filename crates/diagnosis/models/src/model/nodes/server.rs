@@ -93,7 +93,7 @@ impl Server {
     }
 
     /// Whether it has answered requests that only controllers get.
-    pub fn is_controller(&self) -> bool {
+    pub(crate) fn is_controller(&self) -> bool {
         self.is_controller
     }
 
@@ -123,16 +123,16 @@ impl Server {
     }
 
     /// The highest version in which it has answered each API.
-    pub fn answered_versions(&self) -> &[(ApiKey, i16)] {
+    pub(crate) fn answered_versions(&self) -> &[(ApiKey, i16)] {
         &self.answered_versions
     }
 
-    pub fn max_answered_version(&self, api: ApiKey) -> Option<i16> {
+    pub(crate) fn max_answered_version(&self, api: ApiKey) -> Option<i16> {
         self.answered_versions.iter().find(|(key, _)| *key == api).map(|(_, version)| *version)
     }
 
     /// Whether it has answered a version that Kafka 4 doesn't support.
-    pub fn has_removed_versions(&self) -> bool {
+    pub(crate) fn has_removed_versions(&self) -> bool {
         self.has_removed_versions
     }
 

@@ -356,7 +356,7 @@ impl Committed {
     }
 
     /// The first offset, if it was looked up rather than committed.
-    pub fn initial_lookup(&self) -> Option<FirstOffset> {
+    pub(crate) fn initial_lookup(&self) -> Option<FirstOffset> {
         self.first.filter(|first| is_lookup(first.message))
     }
 

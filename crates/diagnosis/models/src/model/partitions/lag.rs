@@ -84,7 +84,7 @@ impl Partitions {
     }
 
     /// Whether the capture would show if a group had committed another offset before its end.
-    pub fn has_last_commit(&self, group: Symbol, place: Place) -> bool {
+    pub(crate) fn has_last_commit(&self, group: Symbol, place: Place) -> bool {
         self.freshness.commits.contains(&(group, place))
     }
 

@@ -15,7 +15,7 @@ const OUTLIER_FACTOR: u32 = 10;
 const MIN_OUTLIER_SIZE: u32 = 16 << 10;
 
 #[derive(Debug, Default)]
-pub struct Landmarks {
+pub(crate) struct Landmarks {
     /// The combined shape of all batches so far.
     pub seen: Shape,
     /// The number of records in these batches, and the offset after them.

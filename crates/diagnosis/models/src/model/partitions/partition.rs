@@ -121,7 +121,7 @@ impl Partition {
     }
 
     /// Whether an open transaction hides the records from this offset on from consumers with `read_committed`.
-    pub fn is_blocked_at(&self, offset: Offset) -> bool {
+    pub(crate) fn is_blocked_at(&self, offset: Offset) -> bool {
         self.last_stable_offset == Some(offset) && self.high_watermark > Some(offset)
     }
 

@@ -86,7 +86,7 @@ pub struct FetchStart {
 
 /// Fetches that didn't continue where the previous one had ended.
 #[derive(Debug, Default)]
-pub struct Moves {
+pub(crate) struct Moves {
     pub back: Tally,
     pub forward: Tally,
     /// The offsets that the consumer jumped over.
@@ -95,7 +95,7 @@ pub struct Moves {
     pub after_seek: u64,
     /// The number of records that it got again from the committed offset, after a new assignment.
     pub after_rebalance: u64,
-    /// How many records that a rebalance took back were more than a prefetch, see [`Reading::held`].
+    /// How many records that a rebalance took back were more than a prefetch, see `Reading::held`.
     pub held: u64,
     /// A rebalance caused the latest move back.
     is_after_rebalance: bool,
@@ -156,7 +156,7 @@ struct Received {
 
 impl Reading {
     /// The offset that the consumer needs next. `None` after `OFFSET_OUT_OF_RANGE`, until it has chosen another one.
-    pub fn next_offset(&self) -> Option<Offset> {
+    pub(crate) fn next_offset(&self) -> Option<Offset> {
         self.wanted.or(self.position).filter(|offset| Some(*offset) != self.refused)
     }
 
@@ -184,7 +184,7 @@ impl Reading {
 
     /// The records from an offset on after which it kept up with the partition for a while. Later ones may have been a
     /// prefetch that never reached the application.
-    pub fn held(&self, from: Offset) -> u64 {
+    pub(crate) fn held(&self, from: Offset) -> u64 {
         self.keeping_up.confirmed.map_or(0, |position| self.records.count(from..position))
     }
 

@@ -73,7 +73,7 @@ pub struct Starved {
 
 /// The fetches of a consumer on one connection.
 #[derive(Debug, Clone, Copy)]
-pub struct ConsumerSession {
+pub(crate) struct ConsumerSession {
     pub instance: Instance,
     /// Its first message.
     pub first: Moment,
@@ -140,7 +140,7 @@ impl Sessions {
         })
     }
 
-    pub fn of_consumers(&self) -> impl Iterator<Item = ConsumerSession> {
+    pub(crate) fn of_consumers(&self) -> impl Iterator<Item = ConsumerSession> {
         let sessions = self.by_connection.rows().filter(|(_, session)| !session.is_replication);
         sessions.filter_map(|(_, session)| {
             let instance = session.peers?.instance;

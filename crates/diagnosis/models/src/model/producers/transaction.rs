@@ -114,7 +114,7 @@ impl Transaction {
     }
 
     /// The time until its end or, if it is still open, until `now`.
-    pub fn open_time(&self, now: Time) -> OpenTime {
+    pub(crate) fn open_time(&self, now: Time) -> OpenTime {
         let active = self.requests.duration();
         let known = match self.end.unwrap_or(TransactionEnd::After(now)) {
             TransactionEnd::At(end) => {

@@ -134,26 +134,26 @@ fn refusal(request: &Observation<'_>, response: &Observation<'_>) -> Option<i64>
 }
 
 impl TransactionalId {
-    pub fn open_transaction(&self) -> Option<&Transaction> {
+    pub(crate) fn open_transaction(&self) -> Option<&Transaction> {
         self.open.as_ref()
     }
 
-    pub fn longest_ended_transaction(&self) -> Option<&Transaction> {
+    pub(crate) fn longest_ended_transaction(&self) -> Option<&Transaction> {
         self.longest_ended.as_ref()
     }
 
     /// The duration of its longest transaction that was committed.
-    pub fn longest_committed(&self) -> Duration {
+    pub(crate) fn longest_committed(&self) -> Duration {
         self.longest_committed
     }
 
     /// Whether the client has closed all connections on which it used the id.
-    pub fn is_disconnected(&self) -> bool {
+    pub(crate) fn is_disconnected(&self) -> bool {
         self.connections == 0
     }
 
     /// Whether its coordinator was captured, so that the end of a transaction would be too.
-    pub fn has_coordinator(&self) -> bool {
+    pub(crate) fn has_coordinator(&self) -> bool {
         self.last_at_coordinator.is_some()
     }
 

@@ -60,7 +60,7 @@ impl Transactions {
     }
 
     /// Every transaction, if the command needs details.
-    pub fn journal(&self, names: &Symbols) -> impl Iterator<Item = JournalEntry> {
+    pub(crate) fn journal(&self, names: &Symbols) -> impl Iterator<Item = JournalEntry> {
         self.journal.entries(names)
     }
 

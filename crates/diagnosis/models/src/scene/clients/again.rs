@@ -16,7 +16,7 @@ pub struct Again {
     /// Another client of the group reads the partition at the same time.
     pub concurrent: u64,
     /// The records after a rebalance or restart that were more than a prefetch, see
-    /// [`Reading::held`](crate::model::Reading::held).
+    /// `Reading::held`.
     pub held: u64,
     /// The records, of any cause, that it got once, and another client of the group too.
     pub of_others: u64,

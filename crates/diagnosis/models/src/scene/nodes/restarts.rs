@@ -54,7 +54,7 @@ impl Restarts<'_> {
     }
 
     /// Whether something began and ended within a restart in any cluster.
-    pub fn covers_any_cluster(&self, times: (Time, Time)) -> bool {
+    pub(crate) fn covers_any_cluster(&self, times: (Time, Time)) -> bool {
         self.periods.keys().any(|cluster| self.covers(*cluster, times))
     }
 

@@ -40,7 +40,7 @@ impl<'m> Written<'m> {
     }
 
     /// The offsets that the log has gained by its records, if those with `acks=0` have arrived.
-    pub fn gained_offsets(&self) -> u64 {
+    pub(crate) fn gained_offsets(&self) -> u64 {
         let accepted = self.fates.get(Fate::Acknowledged) + self.fates.get(Fate::Unrequested);
         accepted.saturating_sub(self.mishaps().map_or(0, |mishaps| mishaps.deduplicated))
     }

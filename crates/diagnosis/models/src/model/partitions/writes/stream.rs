@@ -47,7 +47,7 @@ pub struct Stream {
 
 impl Stream {
     /// When the last batch was sent.
-    pub fn last_sent(&self) -> Option<Time> {
+    pub(crate) fn last_sent(&self) -> Option<Time> {
         self.last_sent
     }
 
