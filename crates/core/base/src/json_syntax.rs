@@ -1,6 +1,6 @@
 //! Checks the syntax of JSON (RFC 8259) without reading its values.
 //!
-//! `records` does this for every value. With `serde_json`, that takes as long as all of its other work.
+//! `records` does this for every value. With `serde_json`, the command takes half as long again on batches of JSON.
 
 use smallvec::SmallVec;
 

@@ -4,6 +4,8 @@
 //! one selection, and only gives up if anything is unusual. The consumer is then [reset](FieldConsumer::reset), and the
 //! decoder starts over. A route makes the decoder's checks before it passes on a value, so it never gets further than the
 //! decoder will. `fuzz/src/route.rs` compares the two.
+//!
+//! On small messages, routes save a fifth of the instructions of `list`, and a third if it has a filter.
 
 use super::{FieldConsumer, FieldValue, ScopeId, SelectedField, Selection};
 use crate::dissect::{
