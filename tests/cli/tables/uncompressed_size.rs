@@ -163,7 +163,7 @@ fn says_nothing_more_about_batches_with_secrets() {
         &["export", "--table=batches", "-f", "topic=__cluster_metadata"],
         "config-secrets.pcapng",
     ));
-    assert!(!rows.is_empty());
+    assert_ne!(rows.len(), 0);
     for row in rows {
         assert_eq!(row["uncompressed_size"], json!(row["size"].as_u64().unwrap() - HEADER as u64), "{row}");
     }

@@ -78,13 +78,12 @@ impl Query {
             _ => None,
         };
         let Some(sort) = sort else {
-            let rows = match view {
-                Some(view) => Rows::View(view),
-                None => {
-                    let grouping = grouping(by, interval, catalog)?;
-                    let lag = LagQuery::of(&grouping);
-                    Rows::Grouping(grouping, lag)
-                }
+            let rows = if let Some(view) = view {
+                Rows::View(view)
+            } else {
+                let grouping = grouping(by, interval, catalog)?;
+                let lag = LagQuery::of(&grouping);
+                Rows::Grouping(grouping, lag)
             };
             return Ok(Self { rows, sort: None, top });
         };

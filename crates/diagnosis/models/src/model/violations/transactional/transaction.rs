@@ -137,7 +137,7 @@ impl Transaction {
         }
     }
 
-    /// Notes that AddPartitionsToTxn has named a partition.
+    /// Notes that `AddPartitionsToTxn` has named a partition.
     pub(super) fn add(&mut self, place: Place) {
         if let Some(partition) = self.partitions.get_mut(&place) {
             partition.is_added = true;
@@ -205,7 +205,7 @@ impl Partition {
     }
 }
 
-/// Whether AddPartitionsToTxn has to precede a Produce request.
+/// Whether `AddPartitionsToTxn` has to precede a Produce request.
 pub(super) fn needs_adding(produce: &Observation<'_>) -> bool {
     produce.version < PRODUCE_ADDS_PARTITIONS
 }
