@@ -34,7 +34,7 @@ pub(crate) use self::describe::{DescribeArgs, ScopeArgs};
 pub(crate) use self::diff::DiffArgs;
 pub(crate) use self::encode::EncodeArgs;
 pub(crate) use self::export::{ExportArgs, ExportFormat};
-pub(crate) use self::interface::{InterfaceArgs, LimitArgs};
+pub(crate) use self::interface::{InterfaceArgs, LIVE_CAPTURE, LimitArgs};
 pub(crate) use self::live::LiveArgs;
 pub(crate) use self::packets::PacketsArgs;
 pub(crate) use self::proxy::ProxyArgs;

@@ -80,7 +80,7 @@ fn parse_normalized(
     let given: Vec<String> =
         given.into_iter().filter(|id| matches.value_source(id) == Some(ValueSource::CommandLine)).collect();
     let named = matches.subcommand_name().map(str::to_owned);
-    let interface = matches.subcommand().map_or(Ok(None), |(name, own)| interface::parse(name, own))?;
+    let interface = interface::parse(parser, &matches)?;
     let tour_position = tour::position(&matches);
     let parsed = Arguments::from_arg_matches_mut(&mut matches).map_err(|error| error.format(parser))?;
     let Arguments { command, files, common } = parsed;

@@ -79,7 +79,10 @@ impl<'a> Reader<'a> {
             };
             write(captures, keys, traits, amended, context)
         };
-        Ok(Self { reread: traits.reread(), waits_for_end: waits_for_end(traits, context), read: Box::new(read) })
+        // The copy of an interface's packets can be read again, so they need no second one.
+        let is_copied = context.input.interface.is_some() && copy_limit(traits, context).is_some();
+        let reread = if is_copied { Reread::No } else { traits.reread() };
+        Ok(Self { reread, waits_for_end: waits_for_end(traits, context), read: Box::new(read) })
     }
 
     /// Reads the files, the pipes or the interface of the command line.
@@ -182,7 +185,7 @@ fn copy_limit(traits: FormatTraits, context: &Context) -> Option<u64> {
         // A report can do without a copy, so that must neither fill the disk nor cost packets. While it is decoded, up to as
         // many bytes again wait in the system's buffer, and connections are given up when that is half full.
         let quarter_of_buffer = (u64::from(interface.buffer) << 20) / 4;
-        return Some(if traits.is_report && !filters_topics { quarter_of_buffer } else { u64::MAX });
+        return Some(if traits.is_report && !traits.rereads && !filters_topics { quarter_of_buffer } else { u64::MAX });
     }
     // The traffic of a proxy, which has no files, is decrypted and stays in memory.
     (filters_topics && !input.files.is_empty()).then_some(u64::MAX)
@@ -228,11 +231,7 @@ fn process(
     }
     let mut writer = if collected.is_none() { Some(output.open()?) } else { None };
     let (mut captures, mut early_damage) = copy_if_needed(captures, traits, context)?;
-    // Packets are dropped while a decoder waits for a schema registry.
-    let patience = if captures.is_live() { Patience::Brief } else { Patience::Full };
-    // Like the catalog, they must outlive the messages that `diff` keeps.
-    let decoders = Box::leak(Box::new(input.decoders.with_patience(patience)));
-    let decoding = DecodeOptions { decoders: Some(decoders), ..input.decoding };
+    let decoding = decoding_for(&captures, context);
     // All that is read only once is printed like a stream, so that the output doesn't depend on its timing.
     let grows = !captures.description().can_look_ahead();
     let format_options = FormatOptions { is_live: grows, ..output.style.format_options(decoding) };
@@ -328,6 +327,14 @@ fn process(
         writer.publish()?;
     }
     Ok(end_of(&summary))
+}
+
+fn decoding_for(captures: &Captures, context: &Context) -> DecodeOptions<'static> {
+    // Packets are dropped while a decoder waits for a schema registry.
+    let patience = if captures.is_live() { Patience::Brief } else { Patience::Full };
+    // Like the catalog, they must outlive the messages that `diff` keeps.
+    let decoders = Box::leak(Box::new(context.input.decoders.with_patience(patience)));
+    DecodeOptions { decoders: Some(decoders), ..context.input.decoding }
 }
 
 fn end_of(summary: &Summary) -> End {

@@ -25,7 +25,7 @@ pub(crate) fn of_command(command: &Command) -> Vec<String> {
     for option in command.get_arguments().filter(|option| !option.is_global_set()) {
         let Some(long) = option.get_long() else { continue };
         // These don't read the capture, or only choose the exit code.
-        if matches!((name, long), (_, "help") | ("check", "list" | "fail-on")) {
+        if matches!((name, long), (_, "help" | "promiscuous") | ("check", "list" | "fail-on")) {
             continue;
         }
         if !option.get_action().takes_values() {

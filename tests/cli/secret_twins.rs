@@ -58,6 +58,8 @@ fn uses_of(command: &str, option: &Arg) -> Vec<String> {
     let declared = option.get_possible_values();
     let values: Vec<String> = match (command, name) {
         (_, "help" | "read") | ("check", "explain" | "list" | "fail-on" | "set") | ("explain", "open") => Vec::new(),
+        // They only choose the source of the packets. The tests of `live` show that the output is that of a file.
+        _ if option.get_help_heading() == Some("Live capture") => Vec::new(),
         _ if !option.get_action().takes_values() => return vec![format!("--{name}")],
         _ if !declared.is_empty() => declared.iter().map(|value| value.get_name().to_owned()).collect(),
         ("list" | "export", "fields") => {

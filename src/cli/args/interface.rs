@@ -9,7 +9,7 @@ use kafkascope_live::{DEFAULT_BUFFER, DEFAULT_FILTER, DEFAULT_SNAP_LENGTH, LiveO
 use super::shared::{size, size_in};
 
 /// Heading in the help.
-const LIVE_CAPTURE: &str = "Live capture";
+pub(crate) const LIVE_CAPTURE: &str = "Live capture";
 
 /// What to capture.
 #[derive(Debug, Clone, Args)]

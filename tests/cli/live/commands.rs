@@ -30,7 +30,7 @@ fn trials(command: &str) -> &'static [&'static str] {
         "packets" => &["--format text"],
         "stats" => &["--format text", "--by host,client_id,topic"],
         "describe" => &["--format json"],
-        "check" => &["--all"],
+        "check" => &["--all", "--format html"],
         // The tests of options try it on a terminal.
         "open" => &[],
         _ => panic!("say how to try {command}"),
