@@ -470,7 +470,7 @@ pub trait Visitor<'p> {
         self.value(member, Value::Bytes(Some(value.bytes)), value.span);
     }
 
-    /// The next value is a branch of an Avro union. See [`Plan::branch_name`].
+    /// The next value is a branch of an Avro union. See `Plan::branch_name`.
     #[inline]
     fn branch(&mut self, plan: &'p Plan, union: u32, branch: usize) {
         let _ = (plan, union, branch);

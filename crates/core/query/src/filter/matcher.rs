@@ -172,7 +172,7 @@ impl<'p> Matcher<'p> {
         self.decoding
     }
 
-    /// See [`Filter::record_check`].
+    /// See `Filter::record_check`.
     pub fn record_check(&self) -> Option<DecodeOptions<'p>> {
         self.filter.record_check(self.decoding)
     }
