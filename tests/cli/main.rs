@@ -11,7 +11,7 @@
 //! | `memory` | `/proc` |
 //! | one test in `help` | another name for the program, as `argv[0]` |
 //! | `packages` | the licenses in `crates`, which may be symbolic links |
-//! | `terminals`, `tui` | tmux; `.ci/platforms` opens the terminal UI under wine |
+//! | `completions`, `terminals`, `tui` | tmux; `.ci/platforms` opens the terminal UI under wine |
 #![cfg(test)]
 
 mod answers;
@@ -24,6 +24,7 @@ mod check;
 mod clusters;
 #[cfg(unix)]
 mod comparisons;
+#[cfg(unix)]
 mod completions;
 mod config;
 mod connections;
