@@ -8,14 +8,18 @@ use super::exit::End;
 use super::reading::{self, FormatTraits};
 use super::tour;
 
-/// The captures as words of a command, unless they would need quoting or are too many.
+/// The captures as words of a command, unless there are none, or too many, or they would need quoting.
 fn typed_files(context: &Context) -> Option<String> {
     let is_plain = |name: &&str| {
         let is_file_argument = !name.starts_with('-') || *name == tour::PATH;
         is_file_argument && name.chars().all(|it| it.is_alphanumeric() || "._-/".contains(it))
     };
-    let names: Option<Vec<&str>> = context.input.files.iter().map(|it| it.to_str().filter(is_plain)).collect();
-    names.filter(|it| (1..=3).contains(&it.len())).map(|it| it.join(" "))
+    let files = &context.input.files;
+    if files.is_empty() || files.len() > 3 {
+        return None;
+    }
+    let names: Option<Vec<&str>> = files.iter().map(|path| path.to_str().filter(is_plain)).collect();
+    Some(names?.join(" "))
 }
 
 pub(super) fn run(arguments: &DescribeArgs, context: &Context) -> anyhow::Result<End> {

@@ -42,7 +42,7 @@ pub fn is_capture_filter(text: &str) -> bool {
     !compares && !text.contains(['"', '\'']) && words.array_windows().any(is_primitive)
 }
 
-/// The same as a filter of messages, if it only names addresses and ports.
+/// Translates a capture filter into a filter of messages. None if it tests more than addresses and ports.
 pub fn translate(text: &str) -> Option<String> {
     let (mut filter, mut groups) = (String::new(), vec![(0, false)]);
     let (mut direction, mut is_complete) = (None, false);

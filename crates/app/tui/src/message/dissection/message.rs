@@ -93,7 +93,10 @@ impl Dissection for Arc<DecodedMessage<'_>> {
     }
 
     fn stream_offset(&self) -> Option<u64> {
-        self.origin.as_ref().filter(|_| self.is_as_sent()).map(|origin| origin.stream_offset)
+        if !self.is_as_sent() {
+            return None;
+        }
+        self.origin.as_ref().map(|origin| origin.stream_offset)
     }
 
     fn is_captured(&self) -> bool {
@@ -254,8 +257,12 @@ impl Dissection for Arc<DecodedMessage<'_>> {
     fn remarks(&self, node: u32, line: &NodeLine) -> Vec<String> {
         let ty = self.kind(node).and_then(NodeKind::member).map(Member::ty);
         let reading = ty.and_then(|ty| encoding::interpretations(ty, self.bytes(node)).into_iter().next());
-        let comments = self.comments().iter().filter(|_| node == 0).map(|comment| one_line(comment));
-        reading.into_iter().chain([line.note.clone()]).chain(comments).collect()
+        let mut remarks: Vec<String> = reading.into_iter().chain([line.note.clone()]).collect();
+        // Comments are about the whole message, which is the first node.
+        if node == 0 {
+            remarks.extend(self.comments().iter().map(|comment| one_line(comment)));
+        }
+        remarks
     }
 
     fn details(&self, node: u32, line: &NodeLine) -> (Info, Info) {

@@ -39,7 +39,7 @@ impl Captures {
         let is_complete = !is_full();
         let mut copies = Self {
             stopped_before_header: self.stopped_before_header,
-            system_buffer: self.system_buffer.filter(|_| !is_complete),
+            system_buffer: if is_complete { None } else { self.system_buffer },
             log: self.log,
             ..Self::new()
         };
