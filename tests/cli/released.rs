@@ -166,6 +166,7 @@ fn opens_stored_files() {
     for name in ["slice", "proxy", "named-slice", "packets"] {
         offered.insert(format!("{name} has {} messages", run(&format!("export {name}.pcapng")).lines().count()));
     }
+    offered.insert(format!("the built-in tour has {} messages", run("export --tour").lines().count()));
     for row in run_json("stats --by topic --format json named-slice.pcapng").as_array().unwrap() {
         offered.insert(format!("named-slice names {}", row["topic"].as_str().unwrap()));
     }
@@ -179,6 +180,7 @@ fn opens_stored_files() {
         ("baseline-basis.json", "actions-live.toml", "settings with live controls and a baseline"),
         ("baseline-basis.json", "actions-inspector.toml", "settings with the actions of the inspector and a baseline"),
         ("baseline-basis.json", "actions-offsets.toml", "settings with decimal offsets and a baseline"),
+        ("baseline-headlines.json", "actions-history.toml", "settings without a history and a baseline with headlines"),
     ] {
         let known = identities(&serde_json::from_slice(&fs::read(folder().join(baseline)).unwrap()).unwrap());
         let left = run_json(&format!("check --config {settings} --baseline {baseline} --format json tour.pcapng"));
