@@ -325,8 +325,14 @@ pub(crate) struct ShowArgs {
     /// Packets with these numbers instead of messages: 5, 5-9, 5-, or 1,5-9
     ///
     /// Numbers are those of `packets` and of Wireshark. The formats are text, dump and json.
-    #[arg(long, value_name = "N", allow_hyphen_values = true, value_delimiter = ',', conflicts_with = "message",
-          value_parser = packet_numbers, required_if_eq("format", "json"))]
+    #[arg(
+        long,
+        value_name = "N",
+        allow_hyphen_values = true,
+        value_delimiter = ',',
+        conflicts_with = "message",
+        required_if_eq("format", "json")
+    )]
     pub(crate) packet: Vec<Numbers>,
     /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "text", hide_default_value = true)]
@@ -338,10 +344,6 @@ const SHOW_EXAMPLES: &str = "Examples:
   kafkascope show -m 5 --format dump shop.pcapng  the bytes as a hex dump
   kafkascope show -f fault shop.pcapng            all malformed messages
   kafkascope show --packet 35 shop.pcapng         a packet with its headers";
-
-fn packet_numbers(text: &str) -> Result<Numbers, String> {
-    text.parse().map_err(|error: &str| error.replace("messages", "packets"))
-}
 
 /// Arguments of `records`.
 #[derive(Debug, Args)]

@@ -293,7 +293,7 @@ fn errors_say_what_to_do() {
     let file = path(BLACK_HOLE);
     for (arguments, error) in [
         (&["show", "--packet", "99999"][..], "there is no packet 99999: the capture has "),
-        (&["show", "--packet", "0"], "packets are numbered from 1"),
+        (&["show", "--packet", "0"], "numbers start at 1"),
         (&["show", "--packet", "1", "-m", "1"], "cannot be used with"),
         (&["show", "--packet", "1", "--format", "rust"], "text, dump and json"),
         (&["packets", "--follow"], "open --follow"),

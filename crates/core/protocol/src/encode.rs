@@ -31,7 +31,7 @@ mod write;
 pub use batch::{CONTROL, DELETE_HORIZON, LOG_APPEND_TIME, Record, RecordBatch, TRANSACTIONAL};
 pub use collect::Collector;
 pub use compress::compress;
-pub use encoded::EncodedMessage;
+pub use encoded::{EncodedMessage, Omitted};
 pub use error::EncodeError;
 pub use example::{ExampleFields, example, example_frame, tagged_example_frame};
 pub use exchange::{PlacedMessage, exported_messages};

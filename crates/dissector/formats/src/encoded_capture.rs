@@ -1,6 +1,6 @@
 //! Writes encoded messages as a capture, with the times and addresses of their JSON if it has any.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::str::FromStr;
 
@@ -196,17 +196,17 @@ impl<'c> EncodedCapture<'c> {
 
 /// The comment that tells readers what a message lacks.
 fn comment_on(placed: &PlacedMessage) -> Option<&'static str> {
-    if placed.lacks_values() {
+    if placed.message.omitted.values {
         return Some(PLACEHOLDER_COMMENT);
     }
-    placed.lacks_records().then_some(RECORDS_NOT_LOGGED_COMMENT)
+    placed.message.omitted.records.then_some(RECORDS_NOT_LOGGED_COMMENT)
 }
 
 /// A capture of the frame of one changed message. A response gets a placeholder for its request.
 pub fn capture_of(catalog: &Catalog, envelope: &Envelope<'_>, frame: Vec<u8>) -> Result<Vec<u8>, EncodeError> {
     let MessageLayout { side, header, body, .. } = envelope.layout;
     let api = header.and(body).and_then(|body| Some((ApiKey(body.api_key?), body.version)));
-    let message = EncodedMessage { frame, side, api, label: String::new(), warnings: BTreeSet::new() };
+    let message = EncodedMessage::new(frame, side, api, String::new());
     let mut placed = PlacedMessage { message, place: json!({}), total_time_ms: None, is_logged: false };
     let mut capture = Vec::new();
     EncodedCapture::with_comment(catalog, COPY_COMMENT, &mut capture).write(&mut capture, &mut placed)?;

@@ -37,7 +37,7 @@ impl FromStr for Numbers {
         let number = |text: &str| match text.parse() {
             // `+5` parses as a number.
             _ if text.starts_with('+') => Err("expected a number without a sign"),
-            Ok(0) => Err("messages are numbered from 1"),
+            Ok(0) => Err("numbers start at 1"),
             Ok(number) => Ok(number),
             Err(_) => Err("expected a number (5) or a range (5-9)"),
         };

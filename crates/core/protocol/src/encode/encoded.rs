@@ -18,4 +18,22 @@ pub struct EncodedMessage {
     /// Where the bytes may not be what the JSON was meant to say, or aren't valid. The texts contain no secrets,
     /// keys or values of records.
     pub warnings: BTreeSet<String>,
+    /// What the real message had, but Kafka's request log leaves out.
+    pub omitted: Omitted,
+}
+
+impl EncodedMessage {
+    /// A whole message without warnings.
+    pub fn new(frame: Vec<u8>, side: Side, api: Option<(ApiKey, i16)>, label: String) -> Self {
+        Self { frame, side, api, label, warnings: BTreeSet::new(), omitted: Omitted::default() }
+    }
+}
+
+/// The parts of a message that Kafka's request log can leave out.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Omitted {
+    /// Its records.
+    pub records: bool,
+    /// All values of its body, which therefore consists of defaults.
+    pub values: bool,
 }

@@ -13,7 +13,7 @@ use super::identity::{in_header, stated_side};
 use super::json::members::{Converted, wrong};
 use super::keys::{Keys, is_spelling};
 use super::message::{MESSAGE, encode_reviewed, normalize};
-use super::reconcile::{PayloadJson, RECORDS_NOT_LOGGED, Reconciler, VALUES_NOT_LOGGED};
+use super::reconcile::{PayloadJson, Reconciler};
 use super::value::{Json, Object};
 use crate::protocol::{Catalog, Side};
 
@@ -42,18 +42,6 @@ pub struct PlacedMessage {
     pub total_time_ms: Option<f64>,
     /// It is from Kafka's request log.
     pub is_logged: bool,
-}
-
-impl PlacedMessage {
-    /// Whether the real message had records, which its JSON leaves out.
-    pub fn lacks_records(&self) -> bool {
-        self.message.warnings.contains(RECORDS_NOT_LOGGED)
-    }
-
-    /// Whether the request log only has its header, so that its body consists of defaults.
-    pub fn lacks_values(&self) -> bool {
-        self.message.warnings.iter().any(|warning| warning.starts_with(VALUES_NOT_LOGGED))
-    }
 }
 
 /// Encodes an object that is either a message, as for [`exported_message`](super::exported_message), or an exchange.
@@ -139,6 +127,7 @@ fn in_envelope(
 
     let mut reconciler = Reconciler::new(catalog, payload_json, &envelope);
     reconciler.warnings = contents.warnings;
+    reconciler.omitted = contents.omitted;
     reconciler.warn("putting a forwarded request back into an Envelope, whose other fields the request log lacks");
     encode_reviewed(reconciler, &mut envelope)
 }

@@ -10,7 +10,7 @@ use super::identity::{HEADER, Identity, SIDES, identify, stated_side};
 use super::json::members::{Converted, SECRET, bytes, integer, number, objects, wrong};
 use super::keys::{Keys, is_spelling};
 use super::path::PathStep;
-use super::reconcile::{PayloadJson, RECORDS_NOT_LOGGED, Reconciler};
+use super::reconcile::{PayloadJson, Reconciler};
 use super::review::review;
 use super::value::{Json, Object};
 use super::write::with_size;
@@ -113,9 +113,10 @@ pub fn typed_message(
 /// Encodes a message that isn't inside another one, and gives it all warnings.
 pub(super) fn encode_reviewed(mut reconciler: Reconciler<'_>, message: &mut Object) -> Converted<EncodedMessage> {
     let mut encoded = encode_message(&mut reconciler, message).map_err(|error| with_found_value(error, message))?;
-    let has_records = !reconciler.warnings.contains(RECORDS_NOT_LOGGED);
+    let has_records = !reconciler.omitted.records;
     reconciler.warnings.extend(review(reconciler.catalog, &encoded, has_records));
     encoded.warnings = reconciler.warnings;
+    encoded.omitted = reconciler.omitted;
     Ok(encoded)
 }
 
@@ -142,7 +143,7 @@ pub(super) fn encode_message(reconciler: &mut Reconciler<'_>, message: &mut Obje
     if message.get("api").and_then(Json::as_str) == Some(SASL_TOKEN) {
         let Some(side) = stated_side(message)? else { return wrong("type", SIDES) };
         let frame = bare_token(catalog, reconciler, message)?;
-        return Ok(EncodedMessage { frame, side, api: None, label: SASL_TOKEN.to_owned(), warnings: BTreeSet::new() });
+        return Ok(EncodedMessage::new(frame, side, None, SASL_TOKEN.to_owned()));
     }
     let Identity { api, version, side } = identify(catalog, message)?;
     let plan = body_plan(catalog, api, side, version, message)?;
@@ -158,7 +159,7 @@ pub(super) fn encode_message(reconciler: &mut Reconciler<'_>, message: &mut Obje
         reconciler.warn("size differs from that of the message; writing the right one");
     }
     let label = format!("{} v{version}", plan.name);
-    Ok(EncodedMessage { frame, side, api: Some((api.key, version)), label, warnings: BTreeSet::new() })
+    Ok(EncodedMessage::new(frame, side, Some((api.key, version)), label))
 }
 
 /// Some keys that describe the capture, such as `mechanism`, are also the names of fields.

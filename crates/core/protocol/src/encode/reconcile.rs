@@ -31,6 +31,7 @@ use self::choice::Group;
 use self::codes::code_of;
 use self::fields::{fields, find_field, find_spelled, no_such_field, wrong_shape};
 use self::payloads::Source;
+use super::encoded::Omitted;
 use super::error::{EncodeError, invalid};
 use super::json::frame::{body, header};
 use super::json::members::{Converted, base64, bytes, integer, number, objects, wrong};
@@ -43,8 +44,6 @@ use crate::protocol::{
 };
 
 const UNKNOWN_TAGS: &str = "_unknownTaggedFields";
-pub(super) const RECORDS_NOT_LOGGED: &str = "the request log doesn't contain records; writing the message without them";
-pub(super) const VALUES_NOT_LOGGED: &str = "the request log has no values for this";
 
 /// Decodes a payload to the JSON object that `export` has for it. With a side, the payload is a message without its size.
 pub type PayloadJson = fn(&Catalog, &Plan, Option<Side>, &[u8]) -> Vec<u8>;
@@ -62,6 +61,7 @@ pub(super) struct Reconciler<'c> {
     /// The message is from Kafka's request log, which leaves out some values.
     pub(super) is_logged: bool,
     pub(super) warnings: BTreeSet<String>,
+    pub(super) omitted: Omitted,
 }
 
 impl<'c> Reconciler<'c> {
@@ -75,11 +75,17 @@ impl<'c> Reconciler<'c> {
             group: Group::default(),
             is_logged: false,
             warnings: BTreeSet::new(),
+            omitted: Omitted::default(),
         }
     }
 
     pub(super) fn warn(&mut self, text: impl Into<String>) {
         self.warnings.insert(text.into());
+    }
+
+    fn omit_records(&mut self) {
+        self.omitted.records = true;
+        self.warn("the request log doesn't contain records; writing the message without them");
     }
 
     /// Reconciles and encodes `header`, `body` and `_trailing`. `version` is the one for the header.
@@ -123,7 +129,8 @@ impl<'c> Reconciler<'c> {
         respell(object, &|name| find_spelled(plan, of, name).map(Field::key))?;
         // This happens to a request in a version of ApiVersions that the broker doesn't know.
         if self.is_logged && object.is_empty() && plan.kind == SchemaKind::Request && !plan.untagged(of).is_empty() {
-            self.warn(format!("{VALUES_NOT_LOGGED} {}; writing the defaults", of.name));
+            self.omitted.values = true;
+            self.warn(format!("the request log has no values for this {}; writing the defaults", of.name));
         }
         self.group.learn(plan, of, object);
         let mut additions = Vec::new();
@@ -153,7 +160,7 @@ impl<'c> Reconciler<'c> {
     /// Warns about the values that Kafka logs in the place of records and secrets.
     fn check_logged(&mut self, field: &Field, json: &Json) {
         let is_hidden = match json.as_str() {
-            Some("") if has_records(field) => return self.warn(RECORDS_NOT_LOGGED),
+            Some("") if has_records(field) => return self.omit_records(),
             Some("") => field.secret == Secret::Always,
             Some("[hidden]") => field.secret != Secret::No,
             _ => false,
@@ -234,7 +241,7 @@ impl<'c> Reconciler<'c> {
             && (self.is_logged || !object.contains_key(field.key()))
         {
             if number::<u32>(object, key)? != Some(0) && !object.contains_key(field.key()) {
-                self.warn(RECORDS_NOT_LOGGED);
+                self.omit_records();
             }
             object.remove(key);
             return Ok(());
