@@ -39,6 +39,11 @@ pub fn write_first_bytes(out: &mut String, bytes: &[u8]) {
     }
 }
 
+/// Formats bytes as hexadecimal pairs with spaces between them: `03 00`.
+pub fn spaced_hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(" ")
+}
+
 /// Appends a byte as two hexadecimal digits.
 #[inline]
 pub fn write_hex(out: &mut String, byte: u8) {

@@ -6,6 +6,7 @@ mod sizes;
 
 use std::fmt::Write;
 
+use kafkascope_base::text::spaced_hex;
 use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Side};
 use kafkascope_traffic::other_protocols::{OtherProtocol, identify_protocol};
 use regex::{Captures, RegexBuilder};
@@ -226,17 +227,13 @@ fn field(number: i64) -> Option<[u8; 4]> {
     signed.or_else(|_| u32::try_from(number).map(u32::to_be_bytes)).ok()
 }
 
-fn hex(bytes: [u8; 4]) -> String {
-    bytes.map(|byte| format!("{byte:02x}")).join(" ")
-}
-
 /// Explains a number that was read as a frame size.
 fn explain_size(number: i64, limit: Option<i64>) -> String {
     let Some(bytes) = field(number) else {
         return format!("{number} is not a frame size: it doesn't fit in four bytes.");
     };
     if let Some(other) = other_protocol(bytes) {
-        return format!("{number} is not a frame size, but the bytes {}: {other}", hex(bytes));
+        return format!("{number} is not a frame size, but the bytes {}: {other}", spaced_hex(&bytes));
     }
     if (0..4).contains(&number) {
         return format!("{number} is not a frame size: the correlation id alone has four bytes.");
@@ -257,7 +254,7 @@ fn explain_size(number: i64, limit: Option<i64>) -> String {
         return format!(
             "{number} (bytes {}) is probably not a frame size, but {}. Check how the program finds the start of a \
              message: it must read exactly as many bytes as each size says.",
-            hex(bytes),
+            spaced_hex(&bytes),
             causes.join(", or ")
         );
     }
@@ -265,12 +262,14 @@ fn explain_size(number: i64, limit: Option<i64>) -> String {
         return format!(
             "{number} (bytes {}) is not a frame size, and not the start of a known protocol. The reader probably lost \
              its position in the stream, or the data is encrypted or damaged.",
-            hex(bytes)
+            spaced_hex(&bytes)
         );
     }
     let otherwise = match causes.as_slice() {
         [] => String::new(),
-        causes => format!(" If no message is that large, its bytes {} are {}.", hex(bytes), causes.join(", or ")),
+        causes => {
+            format!(" If no message is that large, its bytes {} are {}.", spaced_hex(&bytes), causes.join(", or "))
+        }
     };
     format!(
         "{number} may be a real frame size that exceeds the limit of {limit}. Send or fetch less at once \
@@ -350,7 +349,7 @@ fn unknown_key(catalog: &Catalog, found: &Captures<'_>) -> Option<String> {
     let Ok(key) = i16::try_from(number) else {
         let bytes = field(number)?;
         return Some(match other_protocol(bytes) {
-            Some(other) => format!("{number} is not an API key, but the bytes {}: {other}", hex(bytes)),
+            Some(other) => format!("{number} is not an API key, but the bytes {}: {other}", spaced_hex(&bytes)),
             None => format!("{number} is not an API key: keys have two bytes. The reader lost its position."),
         });
     };

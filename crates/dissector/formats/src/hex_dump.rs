@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::io;
 use std::sync::LazyLock;
 
-use kafkascope_base::text::hex_digit;
+use kafkascope_base::text::{hex_digit, spaced_hex};
 use kafkascope_render::regions::{Region, RegionRun};
 
 use super::colors::Colors;
@@ -15,8 +15,7 @@ const ROW: usize = 16;
 /// Writes bytes in hexadecimal, 16 per row.
 pub fn write_hex(out: &mut String, frame: &[u8]) {
     for row in frame.chunks(ROW) {
-        let cells: Vec<String> = row.iter().map(|byte| format!("{byte:02x}")).collect();
-        out.push_str(&cells.join(" "));
+        out.push_str(&spaced_hex(row));
         out.push('\n');
     }
 }

@@ -1,6 +1,6 @@
 //! What a part of a message contains, in one line: `k7 = {"id":…}`, `Produce 0-13`, `orders: NOT_CONTROLLER`.
 
-use kafkascope_base::text::{display_text, one_line, sanitize};
+use kafkascope_base::text::{display_text, one_line, sanitize, spaced_hex};
 use kafkascope_base::units::{byte_count, counted};
 use kafkascope_protocol::dissect::{BatchInfo, DecodedValue, Member, NodeKind, Part, Scope, Value, uuid_text};
 use kafkascope_protocol::protocol::Side;
@@ -463,8 +463,8 @@ fn short_value(message: &DecodedMessage<'_>, node: u32) -> Option<String> {
 /// The first bytes of binary data: `<00 01 ff>`.
 fn short_binary(content: &[u8]) -> String {
     const MAX_BYTES: usize = 16;
-    let bytes: Vec<String> = content.iter().take(MAX_BYTES).map(|byte| format!("{byte:02x}")).collect();
-    format!("<{}{}>", bytes.join(" "), if content.len() > MAX_BYTES { " …" } else { "" })
+    let start = content.get(..MAX_BYTES).unwrap_or(content);
+    format!("<{}{}>", spaced_hex(start), if content.len() > MAX_BYTES { " …" } else { "" })
 }
 
 /// Text in one line. It's quoted if it could be mistaken for something else; binary data is hexadecimal.

@@ -166,8 +166,7 @@ pub(super) fn decrypt_traditional(info: &str, bytes: &[u8], password: &str) -> R
         "DES-EDE3-CBC" => Cipher::TripleDes,
         _ => return Err(UNSUPPORTED),
     };
-    let iv = (0..iv.len()).step_by(2).map(|at| u8::from_str_radix(iv.get(at..at + 2)?, 16).ok());
-    let iv = iv.collect::<Option<Vec<_>>>().or_damaged()?;
+    let iv = base16ct::mixed::decode_vec(iv).ok().or_damaged()?;
     let input = [password.as_bytes(), iv.get(..8).or_damaged()?].concat();
     let mut key = Md5::digest(&input).to_vec();
     key.extend(Md5::digest([key.as_slice(), &input].concat()));

@@ -1,6 +1,7 @@
 //! Details of the selected field: one line, or a pane.
 
 use kafkascope_base::table::wrap;
+use kafkascope_base::text::spaced_hex;
 use kafkascope_inspect::contents::Piece;
 use kafkascope_protocol::dissect::Span;
 use kafkascope_render::tree_formatter::NodeLine;
@@ -196,8 +197,7 @@ fn hex(bytes: &[u8], width: usize, rows: usize) -> Vec<String> {
     let count = [32, 16, 8].into_iter().find(|count| columns(*count) + 2 + count < width).unwrap_or(4);
     let mut lines = Vec::new();
     for row in bytes.chunks(count).take(rows) {
-        let group = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(" ");
-        let groups: Vec<String> = row.chunks(8).map(group).collect();
+        let groups: Vec<String> = row.chunks(8).map(spaced_hex).collect();
         let text = row.iter().map(|byte| if matches!(byte, b' '..=b'~') { char::from(*byte) } else { '.' });
         lines.push(format!("{:1$} {2}", groups.join("  "), columns(count), text.collect::<String>()));
     }

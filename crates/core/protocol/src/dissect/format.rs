@@ -3,6 +3,8 @@
 use std::fmt::Write;
 
 use kafkascope_base::units::counted;
+use uuid::Uuid;
+use uuid::fmt::Hyphenated;
 
 use super::json_text;
 
@@ -83,7 +85,7 @@ impl Format {
                 Ok(text) => value(DecodedValue::Text(text.to_owned()), None),
                 Err(_) => value(DecodedValue::Text(escaped(bytes)), Some(NOT_UTF8.to_owned())),
             },
-            Self::Hex => value(DecodedValue::Text(hex(bytes)), None),
+            Self::Hex => value(DecodedValue::Text(base16ct::lower::encode_string(bytes)), None),
             Self::Json => match json_text::check(bytes) {
                 Ok(text) => value(DecodedValue::Json(json_text::minify(text)), None),
                 Err(error) => Decoded { value: None, note: Some(error.note()) },
@@ -126,16 +128,9 @@ fn float_json<F: Into<f64> + Copy + std::fmt::Debug>(number: F) -> String {
 
 /// In lower case, with dashes.
 fn uuid(bytes: &[u8]) -> Option<String> {
-    const DASHES: [usize; 4] = [8, 13, 18, 23];
-    if bytes.len() == size_of::<u128>() {
-        let mut text = hex(bytes);
-        for at in DASHES {
-            text.insert(at, '-');
-        }
-        return Some(text);
-    }
-    let fits = |(at, byte): (usize, &u8)| if DASHES.contains(&at) { *byte == b'-' } else { byte.is_ascii_hexdigit() };
-    (bytes.len() == 36 && bytes.iter().enumerate().all(fits)).then(|| String::from_utf8_lossy(bytes).to_lowercase())
+    let id =
+        Uuid::from_slice(bytes).ok().or_else(|| str::from_utf8(bytes).ok()?.parse().ok().map(Hyphenated::into_uuid))?;
+    Some(id.to_string())
 }
 
 const NOT_UTF8: &str = r"not UTF-8: \xNN is a byte, \\ a backslash";
@@ -149,15 +144,6 @@ fn escaped(bytes: &[u8]) -> String {
             // Writing to a string can't fail.
             let _ = write!(text, "\\x{byte:02x}");
         }
-    }
-    text
-}
-
-fn hex(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(bytes.len() * 2);
-    for byte in bytes {
-        // Writing to a string can't fail.
-        let _ = write!(text, "{byte:02x}");
     }
     text
 }

@@ -12,6 +12,7 @@ mod stream;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::Value;
+use uuid::Uuid;
 
 use self::batches::{Codecs, records};
 use self::members::{Converted, base64, bytes, int64, integer, number, objects, text, wrong};
@@ -165,9 +166,8 @@ fn float(json: &Json) -> Option<f64> {
 
 /// Reads 32 hex digits, with or without dashes, or Kafka's 22 characters of base64.
 fn uuid(text: &str) -> Option<[u8; 16]> {
-    let digits = text.replace('-', "");
-    if digits.len() == 32 && digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
-        return u128::from_str_radix(&digits, 16).ok().map(u128::to_be_bytes);
+    if let Ok(id) = Uuid::try_parse(text) {
+        return Some(id.into_bytes());
     }
     URL_SAFE_NO_PAD.decode(text).ok()?.try_into().ok()
 }

@@ -4,6 +4,8 @@ mod row;
 
 use std::fmt;
 
+use uuid::Uuid;
+
 pub use row::{Row, ServerError, Subject};
 pub(super) use row::{number, saved_schema};
 
@@ -21,9 +23,7 @@ impl fmt::Display for SchemaId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Number(number) => number.fmt(f),
-            Self::Guid(bytes) => bytes.iter().enumerate().try_for_each(|(index, byte)| {
-                write!(f, "{}{byte:02x}", if matches!(index, 4 | 6 | 8 | 10) { "-" } else { "" })
-            }),
+            Self::Guid(bytes) => write!(f, "{}", Uuid::from_bytes(*bytes)),
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use kafkascope_base::text::spaced_hex;
 use serde_json::{Value, json};
 
 use super::{Kind, Mistake, Reception, Region, Repair, excerpt};
@@ -117,7 +118,7 @@ impl Diagnosis {
         let Mistake { span, expected, .. } = self.first();
         match expected {
             Some(expected) if span.buffer == 0 && span.len > 0 && (1..=MAX_BYTES).contains(&expected.len()) => {
-                format!("{text}; expected {} at 0x{:04x}", excerpt::hex(expected), span.start)
+                format!("{text}; expected {} at 0x{:04x}", spaced_hex(expected), span.start)
             }
             _ => text,
         }
@@ -190,7 +191,7 @@ impl Diagnosis {
     /// The repairs as a JSON array. Each is an array of its mistakes.
     pub fn json(&self) -> Value {
         let mistake = |it: &Mistake| {
-            let expected = it.expected.as_deref().map(|bytes| excerpt::hex(bytes).replace(' ', ""));
+            let expected = it.expected.as_deref().map(base16ct::lower::encode_string);
             let (kind, Span { start, len, .. }) = (it.kind.name(), it.span);
             // In JSON, the fields of a header are spelled like their keys.
             let text = it.text.replace(path_in_text(&it.path), &it.path);

@@ -7,11 +7,6 @@ use crate::dissect::Span;
 
 const ROW: u32 = 16;
 
-/// `03 00`.
-pub(super) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(" ")
-}
-
 /// The row of a dump in which a span starts, and a line that marks it. An empty span is marked at the byte after it.
 /// A row whose bytes are all hidden shows nothing, so it has no lines.
 pub(super) fn lines(frame: &[u8], span: Span, label: &str, hidden: &[&[Range<u32>]]) -> Vec<String> {

@@ -1,5 +1,7 @@
 //! Mistakes in the size before a message.
 
+use kafkascope_base::text::spaced_hex;
+
 use super::walk::write_int;
 use super::{Kind, Mistake, Repair, excerpt, fits, naming, wording};
 use crate::dissect::{Marks, MessageLayout};
@@ -32,7 +34,7 @@ pub(super) fn wrong_size(layout: &MessageLayout<'_>, frame: &[u8]) -> Option<Rep
         path: String::new(),
         span: naming::span(&(0..SIZE_LENGTH)),
         text: wording::size(stated.into(), actual),
-        label: format!("expected {}", excerpt::hex(&expected)),
+        label: format!("expected {}", spaced_hex(&expected)),
         expected: Some(expected),
     };
     // Applying any repair corrects the size, so this one needs no edit.
@@ -50,7 +52,7 @@ pub(super) fn missing_size(layout: &MessageLayout<'_>, frame: &[u8]) -> Option<R
         path: String::new(),
         span: naming::span(&(0..0)),
         text: "the size before the message is missing".to_owned(),
-        label: format!("expected {} here", excerpt::hex(&expected)),
+        label: format!("expected {} here", spaced_hex(&expected)),
         expected: Some(expected.clone()),
     };
     Some(Repair { mistakes: vec![mistake], edits: vec![(0..0, expected)], versions: None, cost: 0, prior: 0 })

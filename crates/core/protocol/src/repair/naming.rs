@@ -2,11 +2,11 @@
 
 use std::ops::Range;
 
+use kafkascope_base::text::spaced_hex;
 use kafkascope_base::units::{byte_count, counted};
 
 use super::choice::CLOSE;
 use super::deviation::{Deviation, Reach, Shape};
-use super::excerpt::hex;
 use super::search::Attempt;
 use super::walk::{Edit, Step, Target, Trace};
 use super::{Kind, Mistake, Repair, Versions, wording};
@@ -139,11 +139,11 @@ impl<'p> Naming<'_, '_, 'p> {
         let label = match (edit.range.is_empty(), edit.expected.is_empty()) {
             (_, true) => "surplus".to_owned(),
             (true, _) if is_known && deviation != Deviation::NoLength => {
-                format!("expected {} here", hex(&edit.expected))
+                format!("expected {} here", spaced_hex(&edit.expected))
             }
             (true, _) if matches!(deviation, Deviation::Rest | Deviation::NoLength) => "missing here".to_owned(),
             (true, _) => format!("expected {} here", byte_count(edit.expected.len() as u32)),
-            _ if is_known => format!("expected {}", hex(&edit.expected)),
+            _ if is_known => format!("expected {}", spaced_hex(&edit.expected)),
             _ => "withheld".to_owned(),
         };
         Mistake { kind, path, span, expected: is_known.then(|| edit.expected.clone()), text, label }

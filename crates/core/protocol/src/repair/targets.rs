@@ -1,6 +1,7 @@
 //! What is searched: a message or a payload in it, with its other versions. The decoder confirms each repair.
 
 use arrayvec::ArrayVec;
+use kafkascope_base::text::spaced_hex;
 
 use super::choice::Candidates;
 use super::deviation::{Content, UNUSUAL};
@@ -103,7 +104,7 @@ fn missing_version<'p>(
         path: payload.path.clone(),
         span: span(&place),
         text: format!("the version at the start of {} is missing", payload.path),
-        label: format!("expected {} here", excerpt::hex(&expected)),
+        label: format!("expected {} here", spaced_hex(&expected)),
         expected: Some(expected.clone()),
     };
     Some(Repair { mistakes: vec![mistake], edits: vec![(place, expected)], versions: None, cost, prior: PRIOR })

@@ -11,6 +11,7 @@ pub fn varlong(out: &mut Vec<u8>, value: i64) {
 }
 
 /// Encodes an unsigned variable-length integer of 64 bits, as in Protocol Buffers.
+#[inline]
 pub fn uvarlong(out: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {
         out.push(value as u8 | 0x80);

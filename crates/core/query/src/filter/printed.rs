@@ -49,10 +49,7 @@ pub(super) fn regex_of(bytes: &[u8]) -> String {
 }
 
 fn from_hex(text: &str) -> Option<Vec<u8>> {
-    if text.is_empty() || !text.len().is_multiple_of(2) {
-        return None;
-    }
-    (0..text.len()).step_by(2).map(|at| u8::try_from(hex_number(text.get(at..at + 2)?)?).ok()).collect()
+    base16ct::mixed::decode_vec(text).ok().filter(|bytes| !bytes.is_empty())
 }
 
 fn hex_number(digits: &str) -> Option<u32> {

@@ -8,6 +8,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{TopicId, uuid_of};
 use kafkascope_protocol::protocol::Catalog;
 use regex::bytes::{Regex, RegexBuilder};
+use uuid::fmt::Hyphenated;
 
 use super::Operator;
 use super::comparison::Literal;
@@ -292,9 +293,8 @@ fn integer(text: &str) -> Option<i64> {
 
 /// Parses a topic id as Kafka prints it, or as the hexadecimal UUID of its older logs.
 fn parse_id(text: &str) -> Option<TopicId> {
-    let is_uuid = text.split('-').map(str::len).eq([8, 4, 4, 4, 12]);
-    if is_uuid && text.bytes().all(|byte| byte == b'-' || byte.is_ascii_hexdigit()) {
-        return u128::from_str_radix(&text.replace('-', ""), 16).ok().map(u128::to_be_bytes);
+    if let Ok(id) = text.parse::<Hyphenated>() {
+        return Some(id.into_uuid().into_bytes());
     }
     uuid_of(text.as_bytes())
 }

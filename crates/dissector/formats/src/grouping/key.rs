@@ -5,6 +5,7 @@ use std::fmt::Write;
 use std::hash::BuildHasher;
 use std::net::{IpAddr, SocketAddr};
 
+use base16ct::HexDisplay;
 use foldhash::quality::FixedState;
 use kafkascope_document::Cell;
 use kafkascope_protocol::datum::Scalar;
@@ -178,11 +179,7 @@ fn text(bytes: &[u8]) -> String {
 
 /// Bytes that are no text.
 pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold("0x".to_owned(), |mut text, byte| {
-        // Writing to a string can't fail.
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
+    format!("0x{:x}", HexDisplay(bytes))
 }
 
 #[cfg(test)]

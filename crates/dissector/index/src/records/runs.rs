@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
+use kafkascope_protocol::encode::uvarlong;
 use kafkascope_query::history::{BatchHistory, History, Role};
 
 use super::Run;
@@ -111,7 +112,7 @@ fn write_run(out: &mut Vec<u8>, Run { message, batch, positions, history }: &Run
     let role = ROLES.iter().position(|role| *role == history.role).unwrap_or_default() as u64;
     for number in [*message, (*batch).into(), positions.start.into(), positions.end.into(), role, own.is_some().into()]
     {
-        write_number(out, number);
+        uvarlong(out, number);
     }
     let own = own.copied().unwrap_or_default();
     let optional = [
@@ -124,7 +125,7 @@ fn write_run(out: &mut Vec<u8>, Run { message, batch, positions, history }: &Run
     // A bit for each of these numbers says whether it follows.
     out.push(optional.iter().rfold(0, |bits, number| bits << 1 | u8::from(number.is_some())));
     for number in optional.into_iter().flatten() {
-        write_number(out, number);
+        uvarlong(out, number);
     }
 }
 
@@ -147,14 +148,6 @@ fn read_run(bytes: &mut &[u8]) -> Option<Run> {
     };
     let batches = if has_own_history { vec![own] } else { Vec::new() };
     Some(Run { message, batch, positions, history: Arc::new(History { role, resends, batches }) })
-}
-
-fn write_number(out: &mut Vec<u8>, mut number: u64) {
-    while number >= 0x80 {
-        out.push(number as u8 | 0x80);
-        number >>= 7;
-    }
-    out.push(number as u8);
 }
 
 fn read_number(bytes: &mut &[u8]) -> Option<u64> {

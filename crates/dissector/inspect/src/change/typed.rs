@@ -43,13 +43,9 @@ fn quoted(text: &str) -> Option<Vec<u8>> {
 }
 
 fn hex(text: &str) -> Option<Vec<u8>> {
-    let digit = |letter: u8| char::from(letter).to_digit(16);
     let mut bytes = Vec::new();
     for word in text.split([' ', ',', ':']) {
-        let (pairs, []) = word.trim_start_matches("0x").as_bytes().as_chunks::<2>() else { return None };
-        for [high, low] in pairs {
-            bytes.push((digit(*high)? << 4 | digit(*low)?) as u8);
-        }
+        bytes.extend(base16ct::mixed::decode_vec(word.trim_start_matches("0x")).ok()?);
     }
     (!bytes.is_empty()).then_some(bytes)
 }

@@ -242,11 +242,7 @@ fn bytes_in<'a>(wanted: &'a [u8], message: &'a DecodedMessage<'_>, node: u32) ->
 }
 
 fn parse_bytes(digits: &str) -> Option<Vec<u8>> {
-    let digits: Vec<u8> = digits.bytes().filter(|byte| !matches!(byte, b' ' | b':' | b'_')).collect();
-    let (pairs, rest) = digits.as_chunks::<2>();
-    let byte = |pair: &[u8; 2]| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok();
-    let bytes: Option<Vec<u8>> = pairs.iter().map(byte).collect();
-    bytes.filter(|bytes| !bytes.is_empty() && rest.is_empty())
+    base16ct::mixed::decode_vec(digits.replace([' ', ':', '_'], "")).ok().filter(|bytes| !bytes.is_empty())
 }
 
 #[cfg(test)]

@@ -3,6 +3,8 @@
 use std::fmt::Write;
 use std::ops::Range;
 
+use kafkascope_base::text::spaced_hex;
+
 use self::Number::{Absent, Fixed, Inclusive, Unsigned, Zigzag};
 use crate::wire::{self, Bytes};
 
@@ -147,10 +149,10 @@ pub(super) fn explain(records: &[u8], count: i32) -> Option<Stop> {
     let ((record, path, bytes), (_, value)) = (first.place(field), first.numbers.get(field)?);
     let mistakes: Vec<&str> = fitting.iter().map(|(_, mistake)| *mistake).collect();
     let mut text = format!("the records fit exactly if {}", mistakes.join(", or if "));
-    let (found, right) = (hex(records.get(bytes.clone())?), hex(&zigzag(*value)));
+    let (found, right) = (spaced_hex(records.get(bytes.clone())?), spaced_hex(&zigzag(*value)));
     if matches!(number, Unsigned | Fixed(4 | 8)) && found != right {
         // Writing to a string can't fail.
-        let _ = write!(text, ", so that {name} of record 0 is{found} where the zigzag varint for {value} is{right}");
+        let _ = write!(text, ", so that {name} of record 0 is {found} where the zigzag varint for {value} is {right}");
     }
     Some(Stop { rule: "record", record, field: path, bytes, text })
 }
@@ -169,10 +171,6 @@ fn zigzag(value: i64) -> Vec<u8> {
     let mut bytes = Vec::new();
     crate::wire::write::varlong(&mut bytes, value);
     bytes
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |text, byte| format!("{text} {byte:02x}"))
 }
 
 struct Reader<'a> {

@@ -6,6 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use kafkascope_base::text::{display_text, one_line};
 use serde_json::Value;
+use uuid::Uuid;
 
 use super::{LookupError, Payload, Reference, Registered, SchemaType};
 
@@ -193,12 +194,7 @@ pub(in crate::record_schemas) fn number<T: TryFrom<i64>>(json: &Value, key: &str
 }
 
 fn guid(text: &str) -> Option<[u8; 16]> {
-    let digits = text.replace('-', "");
-    let is_valid = digits.len() == 32 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-    if !is_valid {
-        return None;
-    }
-    u128::from_str_radix(&digits, 16).ok().map(u128::to_be_bytes)
+    Uuid::try_parse(text).ok().map(Uuid::into_bytes)
 }
 
 fn shortened(text: &str, length: usize) -> String {

@@ -54,7 +54,7 @@ fn recorded(catalog: &Catalog) -> Vec<Recorded<'_>> {
 impl Recorded<'_> {
     fn disagreement(&self, ours: &str) -> String {
         let plan = self.layout.body.unwrap();
-        let [frame, meant] = [&self.frame, &self.meant].map(|bytes| excerpt::hex(bytes).replace(' ', ""));
+        let [frame, meant] = [&self.frame, &self.meant].map(|bytes| base16ct::lower::encode_string(bytes));
         format!("{} v{}: {} for Kafka, but {ours}: {frame} for {meant}", plan.name, plan.version, self.verdict)
     }
 }
@@ -131,7 +131,7 @@ fn seeded_mistakes_can_be_given_to_kafka() {
             let plan = mutant.layout.body.unwrap();
             let meant_layout = MessageLayout { body: catalog.plan(&plan.name, mutant.version), ..mutant.layout };
             assert!(parse(&meant_layout, &mutant.original).is_ok(), "{} v{}", plan.name, mutant.version);
-            let [frame, meant] = [&mutant.frame, &mutant.original].map(|bytes| excerpt::hex(bytes).replace(' ', ""));
+            let [frame, meant] = [&mutant.frame, &mutant.original].map(|bytes| base16ct::lower::encode_string(bytes));
             let line = json!({
                 "kind": kind.name(), "type": mutant.layout.side.as_str(), "apiKey": plan.api_key,
                 "version": plan.version, "frame": frame, "meantVersion": mutant.version, "meant": meant,

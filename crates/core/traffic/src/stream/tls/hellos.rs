@@ -35,10 +35,7 @@ impl Hellos {
         let (suite, option) = (answer.suite.0.to_be_bytes(), [answer.encrypt_then_mac.into()]);
         for bytes in [&random[..], &answer.random, &suite, &option, answer.session.as_slice()] {
             line.push(' ');
-            for byte in bytes {
-                // Writing to a string can't fail.
-                let _ = write!(line, "{byte:02x}");
-            }
+            line.push_str(&base16ct::lower::encode_string(bytes));
         }
         line + "\n"
     }

@@ -51,8 +51,7 @@ impl<'p> Reader<'_, 'p> {
             let atom = match value {
                 Value::Int(value) => Atom::Int(value),
                 Value::Bytes(Some(bytes)) if field.is_binary() => {
-                    // Writing to a string can't fail.
-                    let _ = bytes.iter().try_for_each(|byte| write!(text, "{byte:02x}"));
+                    text = base16ct::lower::encode_string(bytes);
                     Atom::text(&text)
                 }
                 Value::String(Some(bytes)) | Value::Bytes(Some(bytes)) => Atom::Text(bytes),

@@ -7,6 +7,7 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use indexmap::IndexSet;
+use kafkascope_protocol::encode::uvarlong;
 use parquet::basic::{Compression, Encoding, Type};
 use parquet::column::page::Page;
 use parquet::column::writer::ColumnCloseResult;
@@ -18,7 +19,7 @@ use parquet::file::writer::TrackedWrite;
 use parquet::schema::types::ColumnDescPtr;
 
 use super::columns::Run;
-use super::page::{PageBuffer, varint};
+use super::page::PageBuffer;
 
 /// Size of the values after which a page ends with the row.
 const PAGE: usize = 1 << 20;
@@ -138,7 +139,7 @@ fn levels(out: &mut Vec<u8>, runs: &[Run<'_>], level: impl Fn(&Run<'_>) -> u8) {
 /// Appends a run of the encoding RLE.
 #[inline]
 fn repeat(out: &mut Vec<u8>, count: u64, value: &[u8]) {
-    varint(out, count << 1);
+    uvarlong(out, count << 1);
     out.extend_from_slice(value);
 }
 

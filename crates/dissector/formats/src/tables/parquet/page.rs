@@ -3,6 +3,7 @@
 //! Snappy's raw format is a length followed by elements. The elements of separately compressed blocks can be joined.
 
 use bytes::Bytes;
+use kafkascope_protocol::encode::uvarlong;
 use parquet::column::page::{CompressedPage, Page, PageWriter};
 use parquet::errors::{ParquetError, Result};
 use parquet::file::writer::{SerializedPageWriter, TrackedWrite};
@@ -68,7 +69,7 @@ impl PageBuffer {
     ) -> Result<usize> {
         self.compress(self.plain.len())?;
         let length = std::mem::take(&mut self.length);
-        varint(&mut self.plain, length as u64);
+        uvarlong(&mut self.plain, length as u64);
         let start = MAX_VARINT - self.plain.len();
         self.compressed.splice(start..MAX_VARINT, self.plain.drain(..));
         let compressed = Bytes::from(std::mem::take(&mut self.compressed));
@@ -78,15 +79,6 @@ impl PageBuffer {
         self.compressed.truncate(MAX_VARINT);
         Ok(written?.uncompressed_size)
     }
-}
-
-#[inline]
-pub(super) fn varint(out: &mut Vec<u8>, mut number: u64) {
-    while number >= u64::from(CONTINUES) {
-        out.push(number as u8 | CONTINUES);
-        number >>= 7;
-    }
-    out.push(number as u8);
 }
 
 /// The number of bytes of the varint at the start.
