@@ -78,7 +78,7 @@ impl Destination {
 
     fn open(&self) -> io::Result<files::Output> {
         match &self.path {
-            Some(path) => files::Output::create_for(self.readers, path, self.replace),
+            Some(path) => files::Output::create(self.readers, path, self.replace),
             None => files::Output::stdout(),
         }
     }
@@ -230,7 +230,7 @@ pub(super) struct RecordingFiles {
 impl RecordingFiles {
     /// Creates the first file.
     pub(super) fn create(&self) -> io::Result<Recorder> {
-        Recorder::create_for(self.readers, &self.path, self.ring, self.replace == Replace::Anything)
+        Recorder::create(self.readers, &self.path, self.ring, self.replace == Replace::Anything)
     }
 }
 

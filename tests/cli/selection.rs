@@ -15,7 +15,7 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
 use kafkascope::Capture;
-use kafkascope_index::matching::follow;
+use kafkascope_index::matching::{Follower, follow};
 use kafkascope_index::{Indexer, MessageIndex};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{FIELDS, Field, Filter, Source};
@@ -128,7 +128,9 @@ fn compare_filters(traffic: &Traffic, filters: &[Filter]) {
         let messages: Vec<u64> = capture().map(|message| message.unwrap().number).collect();
         let records = capture().records().unwrap().map(Result::unwrap);
         let records: Vec<_> = records.map(|record| (record.message, record.offset)).collect();
-        let in_ui = follow(&index, DecodeOptions::new(catalog()), filter.clone(), &never, &|_, _| {}).changes;
+        let in_ui =
+            follow(&index, DecodeOptions::new(catalog()), filter.clone(), Follower::polling(&never), &|_, _| {})
+                .changes;
         let in_ui: Vec<u64> = in_ui.into_iter().filter_map(|(number, is_listed)| is_listed.then_some(number)).collect();
         let differences = [
             ("messages", difference(&traffic.selected_messages(filter), &messages)),

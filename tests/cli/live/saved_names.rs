@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use kafkascope_live::Recorder;
+use kafkascope_os::files::Readers;
 use kafkascope_protocol::dissect::uuid_of;
 use kafkascope_testing::{project_path, read};
 use serde_json::{Value, json};
@@ -51,7 +52,7 @@ fn named(arguments: &[&str]) -> usize {
 fn record_with_late_names(path: &Path, percent: usize) {
     let traffic = traffic();
     let (before, after) = traffic.split_at(traffic.len() * percent / 100);
-    let mut recorder = Recorder::create(path, None, false).unwrap();
+    let mut recorder = Recorder::create(Readers::Owner, path, None, false).unwrap();
     recorder.take(before).unwrap();
     let pair = |id: &str, name: &str| (uuid_of(id.as_bytes()).unwrap(), name.into());
     recorder.topic_saver().save(&vec![pair(ORDERS, "orders"), pair(UNUSED, "unused")]);

@@ -83,16 +83,11 @@ pub struct Ring {
 const PREAMBLE_LIMIT: usize = 1 << 20;
 
 impl Recorder {
-    /// Creates a file that only its owner can read. A ring continues after its highest file, and overwrites nothing.
+    /// Creates a file for these readers. A ring continues after its highest file, and overwrites nothing.
     ///
     /// # Errors
     /// When a single file exists already and `overwrite` isn't set, the ring is in use, or nothing can be created.
-    pub fn create(path: &Path, ring: Option<Ring>, overwrite: bool) -> io::Result<Self> {
-        Self::create_for(Readers::Owner, path, ring, overwrite)
-    }
-
-    /// As [`Recorder::create`], for files with these readers.
-    pub fn create_for(readers: Readers, path: &Path, ring: Option<Ring>, overwrite: bool) -> io::Result<Self> {
+    pub fn create(readers: Readers, path: &Path, ring: Option<Ring>, overwrite: bool) -> io::Result<Self> {
         let mut earlier = ring.map(|_| Earlier::find(path)).transpose()?;
         let number = earlier.as_ref().map_or(0, Earlier::highest) + 1;
         let (file, lock) = match ring {
@@ -369,7 +364,7 @@ impl Writer {
 }
 
 fn create(readers: Readers, path: &Path, replace: Replace) -> io::Result<(Output, Option<Lock>)> {
-    let mut file = Output::create_for(readers, path, replace)?;
+    let mut file = Output::create(readers, path, replace)?;
     let lock = file.lock();
     file.publish()?;
     Ok((file, lock))

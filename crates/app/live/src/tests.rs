@@ -9,6 +9,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use kafkascope_base::time::Time;
+use kafkascope_os::files::Readers;
 use kafkascope_traffic::capture::{CaptureReader, LinkType};
 use kafkascope_traffic::pcapng::{self, Resolution, Statistics, WrittenInterface, WrittenPacket};
 
@@ -66,7 +67,7 @@ fn packets(bytes: &[u8]) -> Vec<(u8, usize)> {
 }
 
 fn record(path: &Path, ring: Option<Ring>, bytes: &[u8], step: usize) {
-    let mut recorder = Recorder::create(path, ring, false).unwrap();
+    let mut recorder = Recorder::create(Readers::Owner, path, ring, false).unwrap();
     for piece in bytes.chunks(step) {
         recorder.take(piece).unwrap();
     }
@@ -181,7 +182,7 @@ fn ring_continues_and_counts_earlier_files() {
         record(&path, THREE_FILES, &bytes, 300);
     }
     assert_eq!(names(folder.path()), ["a_99993.pcap", "a_99994.pcap", "a_99998.pcap"]);
-    Recorder::create(&path, THREE_FILES, true).unwrap().take(&pcap_of(&[500; 2])).unwrap();
+    Recorder::create(Readers::Owner, &path, THREE_FILES, true).unwrap().take(&pcap_of(&[500; 2])).unwrap();
     assert_eq!(names(folder.path()), ["a_100000.pcap", "a_99998.pcap", "a_99999.pcap"]);
     record(&path, Some(Ring { size: 1000, files: None }), &pcap_of(&[500]), 300);
     assert_eq!(names(folder.path()), ["a_100000.pcap", "a_100001.pcap", "a_99998.pcap", "a_99999.pcap"]);
@@ -205,7 +206,7 @@ fn ring_leaves_other_files_alone() {
     fs::create_dir(folder.path().join("a_00001.pcap")).unwrap();
     fs::write(folder.path().join("a_00002.pcap"), "notes").unwrap();
     let mut expected = names(folder.path());
-    let mut recorder = Recorder::create(&folder.path().join("a.pcap"), THREE_FILES, false).unwrap();
+    let mut recorder = Recorder::create(Readers::Owner, &folder.path().join("a.pcap"), THREE_FILES, false).unwrap();
     fs::write(folder.path().join("a_00004.pcap"), "late").unwrap();
     recorder.take(&pcap_of(&[500; 6])).unwrap();
     expected.extend([4, 7, 8, 9].map(|number| format!("a_0000{number}.pcap")));
@@ -217,7 +218,7 @@ fn ring_leaves_other_files_alone() {
 #[test]
 fn ring_has_one_recorder_at_a_time() {
     let folder = tempfile::tempdir().unwrap();
-    let create = || Recorder::create(&folder.path().join("a"), THREE_FILES, true);
+    let create = || Recorder::create(Readers::Owner, &folder.path().join("a"), THREE_FILES, true);
     let mut first = create().unwrap();
     first.take(&pcap_of(&[500; 4])).unwrap();
     assert!(create().unwrap_err().to_string().starts_with("another process is recording to "));
@@ -260,12 +261,12 @@ fn overwrites_existing_files_only_if_forced() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("there.pcapng");
     fs::write(&path, "precious").unwrap();
-    let error = Recorder::create(&path, None, false).unwrap_err().to_string();
+    let error = Recorder::create(Readers::Owner, &path, None, false).unwrap_err().to_string();
     assert_eq!(error, format!("{} exists already; --force overwrites it", path.display()));
     assert_eq!(fs::read(&path).unwrap(), b"precious");
-    Recorder::create(&path, None, true).unwrap();
+    Recorder::create(Readers::Owner, &path, None, true).unwrap();
     assert_eq!(fs::read(&path).unwrap(), b"");
-    let error = Recorder::create(Path::new("/nowhere/x"), None, false).unwrap_err().to_string();
+    let error = Recorder::create(Readers::Owner, Path::new("/nowhere/x"), None, false).unwrap_err().to_string();
     assert!(error.starts_with("cannot write /nowhere/x: "), "{error}");
 }
 
@@ -420,7 +421,7 @@ fn stopping_returns_remaining_packets() {
     // The recording is complete even if the feed is dropped.
     let mut live = start(&tool, &options()).unwrap();
     let path = folder.path().join("recorded");
-    live.record(Recorder::create(&path, None, false).unwrap());
+    live.record(Recorder::create(Readers::Owner, &path, None, false).unwrap());
     drop(live.into_feed());
     assert!(fs::read(&path).unwrap() == bytes);
 
@@ -458,7 +459,7 @@ fn kills_program_that_keeps_writing() {
         let mut live = start_with(&tool, &LiveOptions { buffer: 1, ..options() }, SHORT_GRACE).unwrap();
         let stop = live.stop();
         let path = folder.path().join(name).join("recorded");
-        live.record(Recorder::create(&path, None, false).unwrap());
+        live.record(Recorder::create(Readers::Owner, &path, None, false).unwrap());
         let feed = live.into_feed();
         stop.stop();
         drop(feed);
@@ -504,9 +505,10 @@ fn limits_interface_descriptions_in_ring_files() {
         bytes.extend(length);
     }
     let folder = tempfile::tempdir().unwrap();
-    let mut one = Recorder::create(&folder.path().join("one"), None, false).unwrap();
+    let mut one = Recorder::create(Readers::Owner, &folder.path().join("one"), None, false).unwrap();
     one.take(&bytes).unwrap();
     let ring = Some(Ring { size: 1 << 30, files: None });
-    let error = Recorder::create(&folder.path().join("ring"), ring, false).unwrap().take(&bytes).unwrap_err();
+    let error =
+        Recorder::create(Readers::Owner, &folder.path().join("ring"), ring, false).unwrap().take(&bytes).unwrap_err();
     assert_eq!(error.to_string(), "too many interfaces for a ring of files");
 }

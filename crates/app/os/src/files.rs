@@ -208,21 +208,13 @@ impl Output {
         Ok(Self { writer, path: None, unpublished: None, is_terminal })
     }
 
-    /// Opens a path for writing. A file that is replaced keeps its permissions.
+    /// Opens a path for writing, for these readers. A file that is replaced keeps its permissions.
     ///
     /// Pipes and devices are written to directly.
     ///
     /// # Errors
     /// When nothing can be written there.
-    pub fn create(path: &Path, replace: Replace) -> io::Result<Self> {
-        Self::create_for(Readers::Usual, path, replace)
-    }
-
-    /// As [`Output::create`], for a file with these readers.
-    ///
-    /// # Errors
-    /// When nothing can be written there.
-    pub fn create_for(readers: Readers, path: &Path, replace: Replace) -> io::Result<Self> {
+    pub fn create(readers: Readers, path: &Path, replace: Replace) -> io::Result<Self> {
         Self::open(readers, path, replace).map_err(|error| cannot_write(Some(path), &error))
     }
 

@@ -72,11 +72,6 @@ impl Names {
         self.names.get_index_of(&Tagged(NameRef(name), tag)).map(|number| number as u32)
     }
 
-    /// All names with their tags, in order of their numbers.
-    pub fn iter(&self) -> impl Iterator<Item = (Option<&[u8]>, u32)> {
-        self.names.iter().map(|(name, tag)| (name.as_deref(), *tag))
-    }
-
     #[inline]
     pub fn count(&self) -> usize {
         self.names.len()
@@ -180,13 +175,6 @@ impl<K: Hash + Eq, V: Default, const LIMIT: usize> Table<K, V, LIMIT> {
     /// The row with this number.
     pub fn at(&mut self, row: u32) -> &mut V {
         self.numbered((row != OTHERS).then_some(row as usize)).1
-    }
-
-    /// Adds a row without a value, unless it exists or doesn't fit. `bytes` is the length of names in the key.
-    pub fn insert(&mut self, key: K, bytes: usize) -> bool {
-        let is_new = self.has_room(bytes) && self.rows.insert(key, V::default()).is_none();
-        self.bytes += if is_new { bytes } else { 0 };
-        is_new
     }
 
     /// Replaces the keys. Of rows that get the same key, the first one absorbs the later ones.

@@ -68,8 +68,6 @@ pub struct Row {
     /// None if the message can't be read again.
     pub side: Option<Side>,
     pub time: Option<Time>,
-    /// Part of the message is missing from the capture.
-    pub is_truncated: bool,
     /// It has faults of its own, apart from missing bytes.
     pub is_faulty: bool,
     /// Where the client's address starts in its cell. Of a loopback address, only the port is shown.
@@ -281,7 +279,6 @@ impl<'p> RowBuilder<'p> {
         row.index = message.index;
         row.side = Some(message.side());
         row.time = Some(message.time);
-        row.is_truncated = message.missing > 0;
         row.text.clear();
         row.text.reserve(TYPICAL_ROW);
         let start = &self.endpoints(message).row;

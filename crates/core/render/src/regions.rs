@@ -1,6 +1,6 @@
 //! Maps the bytes of a message to regions: frame, header, body, records, tagged fields.
 
-use kafkascope_protocol::dissect::{DecodeOptions, Member, MessageLayout, NodeKind, Part, Scope, Tree, dissect};
+use kafkascope_protocol::dissect::{Member, NodeKind, Part, Scope, Tree};
 use kafkascope_protocol::protocol::SchemaKind;
 
 /// The part of a message that a byte belongs to.
@@ -83,13 +83,6 @@ pub struct RegionRun {
     pub len: u32,
     /// The region.
     pub region: Region,
-}
-
-/// Returns the regions of a frame, in order and without gaps.
-pub fn regions<'p>(decoding: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> Vec<RegionRun> {
-    let mut tree = Tree::with_options(decoding);
-    dissect(layout, frame, &mut tree);
-    region_runs(&tree)
 }
 
 /// Returns the regions of the frame that a tree was decoded from, in order and without gaps.

@@ -67,7 +67,7 @@ pub use connection_event::{ConnectionEvent, ConnectionEventKind, Event, Item, TL
 pub use context::request_context;
 pub use endpoint::{Endpoint, EndpointError};
 pub use message::{
-    AnsweredRequest, Envelope, Message, MessageKind, OwnedMessage, Unanswered, chunks_before, waited, wire_size,
+    AnsweredRequest, Envelope, Message, MessageKind, OwnedMessage, Unanswered, chunks_before, wire_size,
 };
 pub use proxy::ProxyCounters;
 pub use session::MessageReader;

@@ -1,6 +1,6 @@
 //! Traffic per interval, counted from the index without reading any message again.
 
-use std::ops::{AddAssign, Range};
+use std::ops::AddAssign;
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Side;
@@ -65,11 +65,6 @@ pub struct Histogram {
 impl Histogram {
     pub fn new(intervals: Intervals, first: i64, count: usize) -> Self {
         Self { intervals, first, buckets: vec![Bucket::default(); count], times: None, messages: 0 }
-    }
-
-    /// Numbers of the intervals that have a bucket.
-    pub fn range(&self) -> Range<i64> {
-        self.first..self.first.saturating_add_unsigned(self.buckets.len() as u64)
     }
 
     pub fn get(&self, number: i64) -> Option<Bucket> {

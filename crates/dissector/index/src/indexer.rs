@@ -85,7 +85,6 @@ impl<'i, 'p> Indexer<'i, 'p> {
         state.names = captures.names().clone();
         state.status.input = captures.description();
         state.status.total = captures.length();
-        state.status.may_wait = captures.may_wait();
         state.status.opened = true;
         drop(state);
         let stored = topic_sources::stored(&captures);

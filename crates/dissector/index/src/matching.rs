@@ -67,17 +67,6 @@ pub fn follow<'p>(
     index: &MessageIndex<'p>,
     decoding: DecodeOptions<'p>,
     filter: Filter,
-    cancelled: &AtomicBool,
-    listener: Listener<'_>,
-) -> Matches {
-    follow_with(index, decoding, filter, Follower::polling(cancelled), listener)
-}
-
-/// Like [`follow`], for a caller that knows when the index changes.
-pub fn follow_with<'p>(
-    index: &MessageIndex<'p>,
-    decoding: DecodeOptions<'p>,
-    filter: Filter,
     follower: Follower<'_>,
     listener: Listener<'_>,
 ) -> Matches {

@@ -134,8 +134,6 @@ pub struct Status {
     pub payloads: PayloadCounters,
     /// Pipes that weren't read to their end, because the user stopped that.
     pub interrupted_pipes: u64,
-    /// Reading may have to wait for another program, as with pipes and interfaces.
-    pub may_wait: bool,
     /// The input was ended because it had reached the [count](crate::Indexer::with_count), or the indexer was stopped.
     pub stopped_early: bool,
     /// No more messages will be added.

@@ -1,5 +1,7 @@
 use std::collections::VecDeque;
 
+use kafkascope_os::files::Readers;
+
 use super::*;
 use crate::Recorder;
 
@@ -41,7 +43,7 @@ fn viewer_and_recording_lack_the_same_whole_packets() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("a.pcap");
     let switch = Switch::default();
-    let mut recorder = Recorder::create(&path, None, false).unwrap();
+    let mut recorder = Recorder::create(Readers::Owner, &path, None, false).unwrap();
     recorder.obey(switch.clone());
     let mut shown = Vec::new();
     switch.control(Source { pieces, reads: 0, switch: switch.clone(), recorder }).read_to_end(&mut shown).unwrap();
@@ -73,7 +75,7 @@ fn assert_goes_by_time(header: &[u32], packet: impl Fn(u32) -> Vec<u32>, to_byte
     switch.control(all.as_slice()).read_to_end(&mut shown).unwrap();
     assert_eq!(shown, expected);
     let folder = tempfile::tempdir().unwrap();
-    let mut recorder = Recorder::create(&folder.path().join("a"), None, false).unwrap();
+    let mut recorder = Recorder::create(Readers::Owner, &folder.path().join("a"), None, false).unwrap();
     recorder.obey(switch.clone());
     recorder.take(&all).unwrap();
     assert_eq!(std::fs::read(folder.path().join("a")).unwrap(), expected);

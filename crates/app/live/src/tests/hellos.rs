@@ -48,8 +48,13 @@ fn each_file_can_be_decrypted_and_has_no_secret() {
         pcapng::packet(blocks.push_mut(Vec::new()), &packet, Resolution::Nanoseconds);
     }
     let (folder, hellos) = (tempfile::tempdir().unwrap(), OpenHellos::default());
-    let mut recorder =
-        Recorder::create(&folder.path().join("a.pcapng"), Some(Ring { size: 25_000, files: None }), false).unwrap();
+    let mut recorder = Recorder::create(
+        Readers::Owner,
+        &folder.path().join("a.pcapng"),
+        Some(Ring { size: 25_000, files: None }),
+        false,
+    )
+    .unwrap();
     recorder.repeat(hellos.clone());
     recorder.take(&blocks[0]).unwrap();
     let (mut live, mut packets) = (Captures::open([&original], Reread::No).unwrap(), blocks[1..].iter());

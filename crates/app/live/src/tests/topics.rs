@@ -30,7 +30,7 @@ fn a_file_starts_with_the_names_so_far() {
     for step in [1, 100, bytes.len()] {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("a.pcapng");
-        let mut recorder = Recorder::create(&path, None, false).unwrap();
+        let mut recorder = Recorder::create(Readers::Owner, &path, None, false).unwrap();
         recorder.topic_saver().save(&topics(0..3));
         for piece in bytes.chunks(step) {
             recorder.take(piece).unwrap();
@@ -48,7 +48,7 @@ fn late_names_are_appended_at_once_and_only_once() {
     for arrived in [0, 10, 45, 100, 2000, bytes.len()] {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("a.pcapng");
-        let mut recorder = Recorder::create(&path, None, false).unwrap();
+        let mut recorder = Recorder::create(Readers::Owner, &path, None, false).unwrap();
         let saver = recorder.topic_saver();
         recorder.take(&bytes[..arrived]).unwrap();
         saver.save(&topics(0..2));
@@ -71,7 +71,7 @@ fn each_file_of_a_ring_starts_with_the_names_so_far() {
     let (bytes, _) = pcapng_of(&[1500; 3]);
     let folder = tempfile::tempdir().unwrap();
     let ring = Ring { size: 2000, files: None };
-    let mut recorder = Recorder::create(&folder.path().join("a.pcapng"), Some(ring), false).unwrap();
+    let mut recorder = Recorder::create(Readers::Owner, &folder.path().join("a.pcapng"), Some(ring), false).unwrap();
     recorder.topic_saver().save(&topics(0..1));
     let (two_packets, rest) = bytes.split_at(pcapng_of(&[1500; 2]).0.len());
     recorder.take(two_packets).unwrap();
@@ -87,7 +87,7 @@ fn each_file_of_a_ring_starts_with_the_names_so_far() {
 fn a_kept_file_gets_no_more_names() {
     let (bytes, start) = pcapng_of(&[100]);
     let (folder, incident) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let mut recorder = Recorder::create(&folder.path().join("a.pcapng"), THREE_FILES, false).unwrap();
+    let mut recorder = Recorder::create(Readers::Owner, &folder.path().join("a.pcapng"), THREE_FILES, false).unwrap();
     recorder.topic_saver().save(&topics(0..1));
     recorder.take(&bytes).unwrap();
     recorder.keeper().keep(incident.path(), Time::default()).unwrap();
@@ -103,7 +103,7 @@ fn many_names_leave_a_small_ring_its_packets() {
     let (bytes, _) = pcapng_of(&[400; 8]);
     let folder = tempfile::tempdir().unwrap();
     let ring = Ring { size: 2000, files: None };
-    let mut recorder = Recorder::create(&folder.path().join("a.pcapng"), Some(ring), false).unwrap();
+    let mut recorder = Recorder::create(Readers::Owner, &folder.path().join("a.pcapng"), Some(ring), false).unwrap();
     recorder.topic_saver().save(&topics(0..MAX_TOPICS + 10));
     recorder.take(&bytes).unwrap();
 
@@ -128,7 +128,7 @@ fn names_have_the_byte_order_of_the_capture() {
     let bytes: Vec<u8> = header.into_iter().chain(interface).flat_map(u32::to_be_bytes).collect();
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("a.pcapng");
-    let mut recorder = Recorder::create(&path, None, false).unwrap();
+    let mut recorder = Recorder::create(Readers::Owner, &path, None, false).unwrap();
     recorder.topic_saver().save(&topics(0..1));
     recorder.take(&bytes).unwrap();
     recorder.topic_saver().save(&topics(1..2));
@@ -140,7 +140,7 @@ fn pcap_stays_as_it_is() {
     let bytes = pcap_of(&LENGTHS);
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("a.pcap");
-    let mut recorder = Recorder::create(&path, None, false).unwrap();
+    let mut recorder = Recorder::create(Readers::Owner, &path, None, false).unwrap();
     let saver = recorder.topic_saver();
     recorder.take(&bytes[..200]).unwrap();
     assert!(!saver.lacks_comments());

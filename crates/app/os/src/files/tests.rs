@@ -20,11 +20,11 @@ fn replaces_a_file_only_when_published() {
     let path = folder.path().join("out");
     for (before, after) in [(None, "first"), (Some("first"), "second")] {
         let read = || fs::read_to_string(&path).ok();
-        let mut abandoned = Output::create(&path, Replace::Results).unwrap();
+        let mut abandoned = Output::create(Readers::Usual, &path, Replace::Results).unwrap();
         abandoned.write_all(&vec![b'x'; 2 * BUFFER]).unwrap();
         drop(abandoned);
         assert_eq!(read().as_deref(), before);
-        let mut output = Output::create(&path, Replace::Results).unwrap();
+        let mut output = Output::create(Readers::Usual, &path, Replace::Results).unwrap();
         output.write_all(after.as_bytes()).unwrap();
         output.flush().unwrap();
         assert_eq!(read().as_deref(), before);
@@ -38,7 +38,7 @@ fn replaces_a_file_only_when_published() {
 fn published_output_grows() {
     let folder = tempdir().unwrap();
     let path = folder.path().join("out");
-    let mut output = Output::create(&path, Replace::Results).unwrap();
+    let mut output = Output::create(Readers::Usual, &path, Replace::Results).unwrap();
     output.publish().unwrap();
     for expected in ["a", "aa", "aaa"] {
         output.write_all(b"a").unwrap();
@@ -51,10 +51,10 @@ fn published_output_grows() {
 fn keeps_files_that_must_not_be_replaced() {
     let folder = tempdir().unwrap();
     let path = folder.path().join("out");
-    let mut late = Output::create(&path, Replace::Nothing).unwrap();
+    let mut late = Output::create(Readers::Usual, &path, Replace::Nothing).unwrap();
     fs::write(&path, "precious").unwrap();
     let expected = format!("cannot write {}: it exists already; choose another name", path.display());
-    assert_eq!(Output::create(&path, Replace::Nothing).unwrap_err().to_string(), expected);
+    assert_eq!(Output::create(Readers::Usual, &path, Replace::Nothing).unwrap_err().to_string(), expected);
     assert_eq!(late.publish().unwrap_err().to_string(), expected);
     assert_eq!(fs::read_to_string(&path).unwrap(), "precious");
     assert_eq!(names(folder.path()), ["out"]);
@@ -108,7 +108,7 @@ fn recognizes_captures_and_key_logs_by_content() {
 fn keeps_a_capture_that_appears_while_writing() {
     let folder = tempdir().unwrap();
     let path = folder.path().join("out");
-    let mut late = Output::create(&path, Replace::Results).unwrap();
+    let mut late = Output::create(Readers::Usual, &path, Replace::Results).unwrap();
     fs::write(&path, PCAP).unwrap();
     assert!(late.publish().unwrap_err().to_string().contains("it is a capture"));
     assert_eq!(fs::read(&path).unwrap(), PCAP);
@@ -119,7 +119,7 @@ fn keeps_a_capture_that_appears_while_writing() {
 fn says_why_nothing_can_be_written() {
     let folder = tempdir().unwrap();
     for (path, why) in [(folder.path().to_owned(), "it is a folder"), (folder.path().join("no/x"), "no such folder")] {
-        let error = Output::create(&path, Replace::Results).unwrap_err().to_string();
+        let error = Output::create(Readers::Usual, &path, Replace::Results).unwrap_err().to_string();
         assert_eq!(error, format!("cannot write {}: {why}", path.display()));
     }
 }
@@ -128,7 +128,7 @@ fn says_why_nothing_can_be_written() {
 fn removes_temporary_files_of_a_process_that_ends() {
     let folder = tempdir().unwrap();
     let path = folder.path().join("out");
-    let output = Output::create(&path, Replace::Results).unwrap();
+    let output = Output::create(Readers::Usual, &path, Replace::Results).unwrap();
     assert_eq!(names(folder.path()).len(), 1);
     // Not remove_unpublished(): other tests have files as well.
     let ours = temporary().iter().filter(|temporary| temporary.starts_with(folder.path())).count();
@@ -174,15 +174,15 @@ mod unix {
             let path = path.clone();
             move || fs::read_to_string(path).unwrap()
         });
-        let mut output = Output::create(&path, Replace::Results).unwrap();
+        let mut output = Output::create(Readers::Usual, &path, Replace::Results).unwrap();
         output.write_all(b"piped").unwrap();
         output.publish().unwrap();
         drop(output);
         assert_eq!(reader.join().unwrap(), "piped");
         assert_eq!(names(folder.path()), ["fifo"]);
-        Output::create(Path::new("/dev/null"), Replace::Nothing).unwrap().publish().unwrap();
+        Output::create(Readers::Usual, Path::new("/dev/null"), Replace::Nothing).unwrap().publish().unwrap();
         if cfg!(target_os = "linux") {
-            let mut full = Output::create(Path::new("/dev/full"), Replace::Results).unwrap();
+            let mut full = Output::create(Readers::Usual, Path::new("/dev/full"), Replace::Results).unwrap();
             full.write_all(b"x").unwrap();
             assert_eq!(full.publish().unwrap_err().to_string(), "cannot write /dev/full: no space left");
         }
@@ -196,15 +196,15 @@ mod unix {
         fs::set_permissions(&path, PermissionsExt::from_mode(0o640)).unwrap();
         symlink("out", &link).unwrap();
         symlink("missing", &broken).unwrap();
-        let mut output = Output::create(&link, Replace::Results).unwrap();
+        let mut output = Output::create(Readers::Usual, &link, Replace::Results).unwrap();
         output.write_all(b"after").unwrap();
         output.publish().unwrap();
         assert!(link.is_symlink());
         assert_eq!(fs::read_to_string(&path).unwrap(), "after");
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o640);
-        let error = Output::create(&broken, Replace::Results).unwrap_err().to_string();
+        let error = Output::create(Readers::Usual, &broken, Replace::Results).unwrap_err().to_string();
         assert!(error.ends_with("it links to a missing file"), "{error}");
-        Output::create(&link, Replace::Name).unwrap().publish().unwrap();
+        Output::create(Readers::Usual, &link, Replace::Name).unwrap().publish().unwrap();
         assert!(!link.is_symlink());
         assert_eq!(fs::read_to_string(&path).unwrap(), "after");
     }
@@ -226,7 +226,7 @@ fn a_mark_only_counts_in_the_file_that_it_was_written_to() {
         assert_eq!(Replace::Marked("mark").objection(&path), Some("is a capture"), "{comment} by {program}");
     }
     write("mark", "kafkascope 1");
-    let mut output = Output::create(&path, Replace::Marked("mark")).unwrap();
+    let mut output = Output::create(Readers::Usual, &path, Replace::Marked("mark")).unwrap();
     write("recorded meanwhile", "kafkascope 1");
     assert!(output.publish().is_err());
 }

@@ -3,6 +3,7 @@ use std::sync::LazyLock;
 
 use kafkascope_formats::ndjson::NdjsonWriter;
 use kafkascope_live::Recorder;
+use kafkascope_os::files::Readers;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::protocol::Side::{Request, Response};
@@ -53,7 +54,7 @@ struct Session {
 impl Session {
     fn new(capacity: usize, limits: Limits) -> Self {
         let ((tap, mut feed), folder) = (Tap::with_capacity(capacity, limits), tempfile::tempdir().unwrap());
-        let recorder = Recorder::create(&folder.path().join("saved"), None, false).unwrap();
+        let recorder = Recorder::create(Readers::Owner, &folder.path().join("saved"), None, false).unwrap();
         feed.record(recorder, Some(Masker::new(DecodeOptions::new(&CATALOG), Options::default()))).unwrap();
         let mut session = Self { tap, feed, live: Vec::new(), folder };
         session.read();

@@ -105,7 +105,7 @@ pub(crate) fn filter<'p>(
         inferred_topics::prepare_index(index, &filter, &context.cancelled);
     }
     let follower = Follower { cancelled: &context.cancelled, wait: &|| context.wait_for_index() };
-    matching::follow_with(index, decoding, filter, follower, &|matches, is_current| {
+    matching::follow(index, decoding, filter, follower, &|matches, is_current| {
         if is_current {
             context.reply_merged(matches.take(), merge);
         } else {

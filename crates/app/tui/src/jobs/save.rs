@@ -12,7 +12,7 @@ use kafkascope_formats::rows::ChangedCells;
 use kafkascope_formats::slice::{Level, PacketChoice, Slicer};
 use kafkascope_formats::tables::{self, Table, TableFormat, TableLayout};
 use kafkascope_formats::{exchanges, ndjson, slice};
-use kafkascope_index::matching::{Follower, Matches, follow_with};
+use kafkascope_index::matching::{Follower, Matches, follow};
 use kafkascope_index::{IndexError, MessageIndex, Step};
 use kafkascope_os::files::Output;
 use kafkascope_pipeline::{Input, Summary};
@@ -232,7 +232,7 @@ impl<'p> Saver<'_, 'p> {
             }
         };
         let follower = Follower { cancelled: &is_done, wait: &end };
-        let found = follow_with(self.index, self.decoding, filter.clone(), follower, &end_if_cancelled);
+        let found = follow(self.index, self.decoding, filter.clone(), follower, &end_if_cancelled);
         let mut messages = MessageList { subset: Some(Vec::new()), ..MessageList::all(self.index) };
         messages.update(&found.changes);
         messages

@@ -79,7 +79,7 @@ impl Target {
 
     /// Opens the file. It appears under its name, or replaces the existing one, when it is published.
     pub(crate) fn create(&self) -> Result<Output, String> {
-        Output::create_for(self.readers, &self.path, self.replace).map_err(|error| sentence(&error))
+        Output::create(self.readers, &self.path, self.replace).map_err(|error| sentence(&error))
     }
 
     /// Writes the whole file.

@@ -3,7 +3,7 @@
 use kafkascope_base::text::spaced_hex;
 
 use super::walk::write_int;
-use super::{Kind, Mistake, Repair, excerpt, fits, naming, wording};
+use super::{Kind, Mistake, Repair, fits, naming, wording};
 use crate::dissect::{Marks, MessageLayout};
 use crate::wire::frame::SIZE_LENGTH;
 

@@ -9,7 +9,7 @@ use super::inspection::Payload;
 use super::naming::{Naming, span};
 use super::search::{Attempt, search};
 use super::walk::{Step, Target, walk, write_length};
-use super::{Kind, Mistake, Repair, excerpt, fits};
+use super::{Kind, Mistake, Repair, fits};
 use crate::dissect::{
     MessageLayout, NullVisitor, Visitor, cost, dissect_payload, has_unsupported_version, payload_plan,
 };

@@ -51,7 +51,7 @@ impl<'m, 'p> Contents<'m, 'p> {
         for condition in evaluation.conditions {
             let Getter::Record(getter) = condition.field.getter() else { continue };
             match getter {
-                RecordGetter::Header(_) => has_named_headers = true,
+                RecordGetter::Header => has_named_headers = true,
                 RecordGetter::Size => measures_records = true,
                 RecordGetter::Number(_) => {}
             }

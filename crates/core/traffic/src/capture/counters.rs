@@ -27,8 +27,6 @@ pub struct PacketCounters {
     pub unknown_link: u64,
     /// Link type of the first of them.
     pub first_unknown_link: Option<LinkType>,
-    /// Segments truncated by the snap length.
-    pub truncated: u64,
     /// Set if several captures have packets in common.
     pub overlap: Option<Overlap>,
 }
@@ -38,10 +36,7 @@ impl PacketCounters {
     pub fn count(&mut self, outcome: &Result<Segment<'_>, SkipReason>) {
         self.packets += 1;
         match outcome {
-            Ok(segment) => {
-                self.segments += 1;
-                self.truncated += u64::from(segment.truncated > 0);
-            }
+            Ok(_) => self.segments += 1,
             Err(SkipReason::NotTcp) => self.not_tcp += 1,
             Err(SkipReason::Tunnel) => self.tunnels += 1,
             Err(SkipReason::Fragment) => self.fragments += 1,

@@ -169,13 +169,6 @@ impl AnsweredRequest {
     }
 }
 
-/// Returns how long the broker waited for data or other group members before it responded, in nanoseconds. `None` if
-/// the client didn't ask it to wait, or the request wasn't captured.
-pub fn waited(message: &Message<'_, '_>) -> Option<i64> {
-    let request = message.request.filter(|request| request.wait.is_some())?;
-    Some(request.waited()? - request.timing.throttled)
-}
-
 /// A copy of a message, without the names that it refers to.
 #[derive(Debug, Clone)]
 pub struct OwnedMessage<'p> {

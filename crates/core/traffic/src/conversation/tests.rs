@@ -58,7 +58,11 @@ impl<'p> MessageSink<'p> for Messages {
         self.1
             .earlier
             .extend(message.correlation().filter(|_| message.answers_earlier_request()).map(|id| (id, client_id)));
-        self.1.waited.extend(waited(message).map(|waited| waited / Time::MILLISECOND));
+        if let Some(request) = message.request.filter(|request| request.wait.is_some()) {
+            self.1
+                .waited
+                .extend(request.waited().map(|waited| (waited - request.timing.throttled) / Time::MILLISECOND));
+        }
     }
 
     fn unanswered(&mut self, request: u64, reason: Unanswered, time: Time) {

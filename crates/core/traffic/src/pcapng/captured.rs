@@ -36,12 +36,7 @@ impl CapturedPackets {
     }
 
     /// Writes a packet that was read from `place`.
-    pub fn packet(&mut self, out: &mut Vec<u8>, place: Location, link: LinkType, packet: &WrittenPacket<'_>) {
-        self.directed_packet(out, place, link, None, packet);
-    }
-
-    /// As [`CapturedPackets::packet`], for a packet whose direction may be known.
-    pub fn directed_packet(
+    pub fn packet(
         &mut self,
         out: &mut Vec<u8>,
         place: Location,

@@ -28,7 +28,6 @@ pub struct PacketBuilder {
     connections: HashMap<ConnectionId, GeneratedTcp>,
     /// The last packet of the previous message, and the comments written with it.
     last: (u64, Vec<String>),
-    is_marked: bool,
     generators: HashMap<ConnectionId, Generator>,
 }
 
@@ -46,12 +45,7 @@ impl PacketBuilder {
         let comments = std::iter::once(Self::COMMENT).chain(comments.iter().map(String::as_str));
         commented_section_header(out, comments, Some(concat!("kafkascope ", env!("CARGO_PKG_VERSION"))));
         interface(out, LinkType::RAW, Resolution::Nanoseconds);
-        Self { connections: HashMap::new(), last: (0, Vec::new()), is_marked: false, generators: HashMap::new() }
-    }
-
-    /// [Marks](GeneratedTcp::marked) the packets of further connections.
-    pub fn mark(&mut self) {
-        self.is_marked = true;
+        Self { connections: HashMap::new(), last: (0, Vec::new()), generators: HashMap::new() }
     }
 
     /// [Marks](GeneratedTcp::marked_as) the packets of one connection, as they were marked in the original capture.
@@ -77,8 +71,6 @@ impl PacketBuilder {
             let mut tcp = GeneratedTcp::new(message.client, message.broker, connection.0);
             if let Some(generator) = self.generators.get(&connection) {
                 tcp = tcp.marked_as(*generator);
-            } else if self.is_marked {
-                tcp = tcp.marked();
             }
             if !is_unmatched && (!message.inferred || message.follows_gap()) {
                 tcp.handshake(out, first);

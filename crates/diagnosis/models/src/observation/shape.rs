@@ -124,10 +124,6 @@ impl Shape {
         own.map(|((_, name), _)| *name)
     }
 
-    pub fn has(self, facet: Facet) -> bool {
-        self.names(facet).next().is_some()
-    }
-
     /// What it has in one respect, as the object of a sentence.
     pub fn phrase(self, facet: Facet) -> Option<String> {
         let names = self.names(facet).collect::<Vec<_>>().join(" and ");

@@ -1,7 +1,6 @@
 //! The values of a row as one string of bytes, so that looking it up needs no allocation. Each value is a tag, a
 //! length of two bytes, and its contents.
 
-use std::fmt::Write;
 use std::hash::BuildHasher;
 use std::net::{IpAddr, SocketAddr};
 

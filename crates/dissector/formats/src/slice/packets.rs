@@ -142,7 +142,7 @@ impl<'p> Slicer<'_, 'p> {
                 let (time, original_length) = (packet.time(), packet.original_length());
                 let written = WrittenPacket { time, data: &bytes, original_length, comments: &comments };
                 let blocks = &mut attempt.draft.blocks;
-                file.directed_packet(blocks, packet.place(), packet.link(), packet.direction(), &written);
+                file.packet(blocks, packet.place(), packet.link(), packet.direction(), &written);
                 saved.push(packet.number());
                 attempt.draft.write_some()?;
                 counts.written += 1;

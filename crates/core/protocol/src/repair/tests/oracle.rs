@@ -13,7 +13,7 @@ use crate::dissect::{DecodeOptions, MessageLayout};
 use crate::protocol::{ApiKey, Catalog, Side};
 use crate::repair::kafka::{Stop, parse};
 use crate::repair::reception::differences;
-use crate::repair::{Kind, Reception, Repairer, excerpt};
+use crate::repair::{Kind, Reception, Repairer};
 
 /// A file with mistakes to use instead of the sample.
 const FILE_VARIABLE: &str = "KAFKASCOPE_MISTAKES";

@@ -91,7 +91,7 @@ macro_rules! fields {
                 match self {
                     $(Self::$variant => $getter,)*
                     Self::Line => Getter::Line,
-                    Self::Header(name) => Getter::Record(RecordGetter::Header(name)),
+                    Self::Header(_) => Getter::Record(RecordGetter::Header),
                     Self::Path(path) => Getter::Path(path),
                     Self::Wireshark(field) => Getter::Wireshark(field),
                 }

@@ -33,7 +33,7 @@ pub enum Getter<'f> {
     /// The user name in a SASL token.
     SaslUser,
     /// Each record has its own value, so batches have to be decompressed.
-    Record(RecordGetter<'f>),
+    Record(RecordGetter),
     /// All values whose JSON path ends with this path.
     Path(&'f FieldPath),
     /// Wireshark's fields have their own table.
@@ -126,13 +126,13 @@ impl EnvelopeGetter {
 
 /// Reads a value of a record.
 #[derive(Debug, Clone, Copy)]
-pub enum RecordGetter<'f> {
+pub enum RecordGetter {
     /// A number that is known at the start of the record.
     Number(fn(RecordHead) -> Option<i64>),
     /// The bytes of the key, the value and the headers, which are known at the end of the record.
     Size,
-    /// The value of the header with this name.
-    Header(&'f str),
+    /// The value of the header that the field names.
+    Header,
 }
 
 /// What one value of a field describes. This decides which conditions the same element of a message has to meet, and

@@ -6,7 +6,6 @@
 //! This doesn't work with tcpdump, with PROXY protocol headers, or for connections that are older than the recorder.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

@@ -26,10 +26,6 @@ pub struct Selected {
 }
 
 impl Selected {
-    pub fn apis(&self) -> impl Iterator<Item = ApiKey> {
-        (0..=OTHER_API).filter(|key| self.apis & 1 << key != 0).map(ApiKey)
-    }
-
     /// Whether a period overlaps with that of the messages, or with a client's reaction to the last one.
     pub fn overlaps(&self, (start, end): (Time, Time)) -> bool {
         self.times.is_some_and(|(first, last)| end >= first && start - last <= REACTION_TIME)

@@ -51,10 +51,6 @@ impl Recorded {
     pub fn end(self) -> Time {
         self.end
     }
-
-    pub fn duration(self) -> Duration {
-        self.end - self.start
-    }
 }
 
 /// A connection at the time of a message.

@@ -52,7 +52,6 @@ struct ToldLeader {
 #[derive(Debug)]
 pub struct Reassignment {
     pub adding: Box<[i32]>,
-    pub removing: Box<[i32]>,
     pub is_finished: bool,
 }
 
@@ -354,7 +353,7 @@ impl Leadership {
                 EventType::Reassignment,
                 format!("reassignment adds replicas {adding:?} and removes {removing:?}"),
             );
-            self.reassignment = Some(Box::new(Reassignment { adding, removing, is_finished: false }));
+            self.reassignment = Some(Box::new(Reassignment { adding, is_finished: false }));
         } else if !is_moving && (was_moving || is_delta(change)) {
             source.record_text(EventType::Reassignment, "reassignment has ended");
             self.finish_reassignment();

@@ -1,7 +1,5 @@
 //! What columns show besides the values that are grouped by: Wireshark's fields, nulls, and further values of a field.
 
-use std::fmt::Write as _;
-
 use kafkascope_base::time::Time;
 use kafkascope_pipeline::Rows;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, Member, Value, Withheld, producer_ids};
@@ -47,7 +45,7 @@ impl<'p> Reader<'_, 'p> {
             if !has_value(field, self.cursor.keys()) {
                 continue;
             }
-            let mut text = String::new();
+            let text;
             let atom = match value {
                 Value::Int(value) => Atom::Int(value),
                 Value::Bytes(Some(bytes)) if field.is_binary() => {

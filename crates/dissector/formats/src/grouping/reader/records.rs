@@ -127,7 +127,7 @@ impl<'p> Reader<'_, 'p> {
                         value.map(|value| self.number(dimension.ty, value))
                     }
                     // These values are only known later in the record.
-                    RecordGetter::Size | RecordGetter::Header(_) => None,
+                    RecordGetter::Size | RecordGetter::Header => None,
                 },
                 Origin::Timestamp
                 | Origin::Record
