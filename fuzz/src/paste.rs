@@ -16,7 +16,7 @@ const MAX_EXPLAINED: usize = 4096;
 /// The input is the pasted text.
 pub fn run(data: &[u8]) {
     traffic(data);
-    if let Err(error) = notation::parse_log(data) {
+    if let Err(error) = notation::read_log(data) {
         check_text(&error.to_string());
     }
     let pasted = match notation::parse(data) {
@@ -65,8 +65,8 @@ pub fn run(data: &[u8]) {
 
 /// Reads the input as a dump of packets or streams.
 fn traffic(data: &[u8]) {
-    let traffic = match notation::parse_traffic(data) {
-        Ok(traffic) => traffic,
+    let traffic = match notation::read_traffic(data) {
+        Ok((traffic, _)) => traffic,
         Err(error) => return check_text(&error.to_string()),
     };
     let catalog = super::catalog();

@@ -216,14 +216,11 @@ fn files_in(folder: &Path) -> BTreeMap<String, Vec<u8>> {
 
 /// The commands without subcommands, by the words that name them, with their options.
 fn commands() -> Vec<(String, Vec<Arg>)> {
-    let root = kafkascope::cli::declaration();
-    let all = root.get_subcommands().flat_map(|command| [command].into_iter().chain(command.get_subcommands()));
-    let described = all.filter(|command| !command.has_subcommands()).map(|command| {
-        let name = command.get_bin_name().unwrap().trim_start_matches("kafkascope ").to_owned();
+    let described = crate::outputs::commands().into_iter().map(|(name, command)| {
         let options = command.get_arguments().filter(|option| !option.is_positional() && option.get_id() != "help");
         (name, options.cloned().collect())
     });
-    described.filter(|(name, _): &(String, _)| !name.split(' ').any(|word| word == "help")).collect()
+    described.collect()
 }
 
 fn problems_of(command: &str, options: &[Arg]) -> Vec<String> {

@@ -43,6 +43,7 @@ use drops::Copies;
 pub use error::{FailureCause, LiveError, RecordingError, is_other_source};
 pub use filter::NO_LOOPBACK_COPIES;
 use kafkascope_base::threads;
+use kafkascope_base::threads::lock;
 use kafkascope_base::units::plural;
 use kafkascope_traffic::capture::LinkType;
 use kafkascope_traffic::pcapng::{self, Resolution};
@@ -496,9 +497,4 @@ impl Capturing {
         }
         (code != Some(0) && !self.is_stopped()).then(|| error::last_words(&self.program.notes()))
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // No holder can leave the value inconsistent.
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -9,6 +9,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use kafkascope_base::threads::lock;
 use kafkascope_protocol::protocol::Catalog;
 
 use super::address::Address;
@@ -226,9 +227,4 @@ impl Drop for Slot {
         *lock(&self.0.connections) -= 1;
         self.0.connection_ended.notify_all();
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // No holder can leave the value inconsistent.
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,12 +1,23 @@
 //! Checks the syntax of JSON (RFC 8259) without reading its values.
 //!
-//! `records` does this for every value. With `serde_json`, the command takes half as long again on batches of JSON.
+//! `records` does this for every value. On batches of JSON, this saves over a third of the time that it takes with `serde_json`.
 
 use smallvec::SmallVec;
 
 /// Whether a text is one JSON value, of any depth.
 pub fn is_json(text: &str) -> bool {
     after_value(text.as_bytes()).is_some_and(|rest| trimmed(rest).is_empty())
+}
+
+/// Length of the JSON string at the start of a text, with its quotes.
+pub fn string_length(text: &str) -> usize {
+    let mut is_escaped = true;
+    let end = text.bytes().position(|byte| {
+        let is_end = byte == b'"' && !is_escaped;
+        is_escaped = byte == b'\\' && !is_escaped;
+        is_end
+    });
+    end.map_or(text.len(), |end| end + 1)
 }
 
 fn after_value(mut rest: &[u8]) -> Option<&[u8]> {

@@ -5,6 +5,7 @@
 //! line and the terminal UI report like any other error.
 
 use std::panic::AssertUnwindSafe;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{Builder, JoinHandle, Scope, ScopedJoinHandle};
 use std::{io, panic};
 
@@ -45,4 +46,9 @@ pub fn catch<T>(work: impl FnOnce() -> T) -> Result<T, Refused> {
         Ok(refused) => *refused,
         Err(cause) => panic::resume_unwind(cause),
     })
+}
+
+/// Locks a mutex whose holders can't leave the value inconsistent, even if they panic.
+pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

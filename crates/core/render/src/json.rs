@@ -26,7 +26,7 @@ use self::level::{BatchLevel, Buffers, FieldOrder, Level, TopicName};
 use self::log_offsets::LogOffsets;
 pub use self::log_offsets::RecordPlace;
 pub use self::primitives::{
-    base64, close_bracket, double_quotes, float, integer, lossy_string, member, string, try_string, withheld,
+    base64, close_bracket, double_quotes, float, integer, lossy_string, member, number, string, try_string, withheld,
 };
 use self::records::DecodedContents;
 use self::repeated::merge_repeated;

@@ -16,7 +16,8 @@ pub(crate) use kafkascope_render::json::marks::write_cut;
 use kafkascope_render::json::marks::{write_assumptions, write_gap};
 pub use kafkascope_render::json::marks::{write_faults, write_unreadable};
 use kafkascope_render::json::{
-    JsonScratch, JsonWriter, RecordPlace, base64, close_bracket, integer, lossy_string, member, string, withheld,
+    JsonScratch, JsonWriter, RecordPlace, base64, close_bracket, integer, lossy_string, member, number, string,
+    withheld,
 };
 use kafkascope_traffic::conversation::{Chunk, Message, MessageKind};
 use kafkascope_traffic::stream::Tls;
@@ -289,14 +290,6 @@ fn write_tls(out: &mut Vec<u8>, Tls { version, suite }: Tls, chunks: &[Chunk]) {
 
 fn api_name(catalog: &Catalog, key: ApiKey) -> &str {
     catalog.api(key).map_or("unknown", |api| &api.name)
-}
-
-/// Appends a key, a number and a comma.
-#[inline(always)]
-fn number(out: &mut Vec<u8>, key: &[u8], number: u64) {
-    out.extend_from_slice(key);
-    integer(out, number);
-    out.push(b',');
 }
 
 /// Appends a key that ends with a bracket, the elements of the array, and a comma.

@@ -99,7 +99,7 @@ impl<'p> DecodedMessage<'p> {
 
     /// Comments of the packets before the end of this message.
     pub fn comments(&self) -> &[String] {
-        self.origin.as_ref().map_or(&[], Origin::comments)
+        self.origin.as_ref().map_or(&[], |origin| &origin.comments)
     }
 
     /// Its bytes on their own, for the JSON of a message that no capture has.

@@ -63,13 +63,13 @@ use std::fmt;
 use std::ops::Range;
 
 pub use frames::frame_length;
-pub use log::{PastedLog, parse_log, read_log};
+pub use log::{PastedLog, read_log};
 pub use short::read_short;
 pub use skipped::Skipped;
 pub use streams::{Stream, Streams, Transfer};
 pub use text::decode;
 pub use tools::missing_bytes;
-pub use traffic::{Traffic, parse_traffic, read_traffic};
+pub use traffic::{Traffic, read_traffic};
 
 /// Parsed bytes and the format they were in.
 #[derive(Debug, Clone, PartialEq, Eq)]

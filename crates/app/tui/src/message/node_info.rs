@@ -91,7 +91,7 @@ pub(crate) fn captured_at(origin: &Origin, span: Span) -> String {
     let interface = origin.names.interface(first.place.interface);
     let interface = interface.map(|interface| format!(" on {}", interface_label(&interface))).unwrap_or_default();
     let stream = origin.stream_offset + u64::from(span.start);
-    let file = in_file(origin.file_offset(span.start), origin.is_capture_compressed());
+    let file = in_file(origin.file_offset(span.start), origin.is_capture_compressed);
     format!("{packets}{interface}, stream offset {stream}{file}")
 }
 

@@ -1,6 +1,7 @@
 //! The text of a value for reading: escaped, with indented JSON, and with the position of each part in the original
 //! bytes.
 
+use kafkascope_base::json_syntax::string_length;
 use kafkascope_base::text::is_unsafe;
 use kafkascope_inspect::node_path::Segment;
 use serde::de::IgnoredAny;
@@ -163,17 +164,6 @@ fn split_token(json: &str) -> (&str, &str) {
         _ => json.find([',', '}', ']', ' ', '\n', '\r', '\t']).unwrap_or(json.len()),
     };
     json.split_at_checked(length).unwrap_or((json, ""))
-}
-
-/// Length of the JSON string at the beginning, with its quotes.
-fn string_length(json: &str) -> usize {
-    let mut is_escaped = false;
-    let end = json.bytes().skip(1).position(|byte| {
-        let is_end = byte == b'"' && !is_escaped;
-        is_escaped = byte == b'\\' && !is_escaped;
-        is_end
-    });
-    end.map_or(json.len(), |end| end + 2)
 }
 
 #[cfg(test)]

@@ -14,7 +14,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::Value;
 use uuid::Uuid;
 
-use self::batches::{Codecs, records};
+use self::batches::records;
 use self::members::{Converted, base64, bytes, int64, integer, number, objects, text, wrong};
 use super::error::mismatch;
 use super::value::{Json, Object};
@@ -24,21 +24,19 @@ use crate::protocol::{Field, Plan, Schema, Struct, Type};
 const NOT_NULL: &str = "a value, not null";
 
 /// Converts an object to the values of a message or header. `schema` is the one that `plan` was built from.
-/// Batches aren't compressed.
 pub fn from_json(schema: &Schema, plan: &Plan, json: &Value) -> Converted<Instance> {
-    Converter { schema, plan, keeps_defaults: false, codecs: Codecs::Remove }.instance(plan.top(), &json.into())
+    Converter { schema, plan, keeps_defaults: false }.instance(plan.top(), &json.into())
 }
 
 /// Like [`from_json`], but a tagged field is also written if it has its default.
 pub(super) fn with_all_tags(schema: &Schema, plan: &Plan, json: &Value) -> Converted<Instance> {
-    Converter { schema, plan, keeps_defaults: true, codecs: Codecs::Remove }.instance(plan.top(), &json.into())
+    Converter { schema, plan, keeps_defaults: true }.instance(plan.top(), &json.into())
 }
 
 struct Converter<'p> {
     schema: &'p Schema,
     plan: &'p Plan,
     keeps_defaults: bool,
-    codecs: Codecs,
 }
 
 impl Converter<'_> {
@@ -107,7 +105,7 @@ impl Converter<'_> {
             (Type::Bytes | Type::CompactBytes, Json::Null) => Some(Datum::Bytes(None)),
             (Type::Bytes | Type::CompactBytes, _) => Some(Datum::Bytes(Some(base64(json)?))),
             (Type::Records | Type::CompactRecords, Json::Null) => Some(Datum::Records(None)),
-            (Type::Records | Type::CompactRecords, _) => Some(Datum::Records(Some(records(json, self.codecs)?))),
+            (Type::Records | Type::CompactRecords, _) => Some(Datum::Records(Some(records(json)?))),
             (Type::Struct(_), Json::Null) => Some(Datum::Struct(None)),
             (Type::Struct(id), _) => Some(Datum::Struct(Some(self.instance(self.plan.structure(id), json)?))),
             (Type::Array(_) | Type::CompactArray(_), Json::Null) => Some(Datum::Array(None)),

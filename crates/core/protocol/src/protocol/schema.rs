@@ -5,6 +5,8 @@ use std::fmt;
 
 use thiserror::Error;
 
+use super::Side;
+
 /// Schema of a message, for all versions.
 #[derive(Debug, Clone)]
 pub struct Schema {
@@ -143,6 +145,17 @@ named_enum! {
         Protobuf = "protobuf",
         /// SASL token, whose mechanism has a grammar that says where the fields are.
         Token = "token",
+    }
+}
+
+impl SchemaKind {
+    /// The direction of a message; `None` for headers and payloads.
+    pub fn side(self) -> Option<Side> {
+        match self {
+            Self::Request => Some(Side::Request),
+            Self::Response => Some(Side::Response),
+            _ => None,
+        }
     }
 }
 

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use crate::record_schemas::registry::{Registry, SchemaId, SchemaType};
 use arrayvec::ArrayString;
+use kafkascope_base::threads::lock;
 
 pub use self::failure::{Failure, FailureKind};
 use self::fetch::Fetcher;
@@ -219,8 +220,4 @@ impl Lookups {
         let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
         known.insert(*question, self.answers.push(Answer { id: question.query.id, result, expires }));
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -32,7 +32,7 @@ impl<'p> SummarizePayload<'p> for PayloadSummarizer<'p> {
         let mut interpreter = Interpreter { program, catalog, topics, bytes: payload, payloads, state, collector };
         let mut selector = Selector::new(&program.selection, payload, &mut interpreter);
         selector.size = payload.len() as u64;
-        let side = side_of(plan);
+        let side = plan.kind.side();
         match side {
             Some(side) => {
                 let context = DecodeContext { may_hold_secrets: true, ..DecodeContext::default() };
@@ -58,20 +58,11 @@ impl<'p> SummarizePayload<'p> for PayloadSummarizer<'p> {
 /// The bytes of a payload, if they may be summarized.
 fn readable_bytes<'b>(payload: &Payload<'b, '_>) -> Option<&'b [u8]> {
     // An enclosed message is withheld as a whole because it may contain secrets. Its summary won't.
-    if !matches!(payload.value, Value::Bytes(_)) && side_of(payload.plan).is_none() {
+    if !matches!(payload.value, Value::Bytes(_)) && payload.plan.kind.side().is_none() {
         return None;
     }
     match value_of(payload.member.ty(), payload.rest)? {
         Value::Bytes(bytes) => bytes,
-        _ => None,
-    }
-}
-
-/// The direction of an enclosed message; `None` for other payloads.
-fn side_of(plan: &Plan) -> Option<Side> {
-    match plan.kind {
-        SchemaKind::Request => Some(Side::Request),
-        SchemaKind::Response => Some(Side::Response),
         _ => None,
     }
 }

@@ -6,7 +6,7 @@
 use kafkascope_protocol::dissect::{Cut, Fault, FaultKind, InflateError};
 use kafkascope_protocol::repair::Diagnosis;
 
-use super::{close_bracket, integer, member};
+use super::{close_bracket, integer, member, number};
 
 /// Appends how the API and version were determined, unless they are certain.
 #[inline]
@@ -88,10 +88,4 @@ fn write_location(out: &mut Vec<u8>, fault: &Fault) {
         number(out, b"\"buffer\":", fault.span.buffer.into());
     }
     member(out, b"\"path\":", &fault.path);
-}
-
-fn number(out: &mut Vec<u8>, key: &[u8], number: u64) {
-    out.extend_from_slice(key);
-    integer(out, number);
-    out.push(b',');
 }

@@ -225,6 +225,14 @@ fn escape(out: &mut Vec<u8>, character: char) {
     }
 }
 
+/// Appends a key, a number and a comma.
+#[inline(always)]
+pub fn number(out: &mut Vec<u8>, key: &[u8], number: u64) {
+    out.extend_from_slice(key);
+    integer(out, number);
+    out.push(b',');
+}
+
 /// Writes an integer.
 #[inline]
 pub fn integer(out: &mut Vec<u8>, number: impl itoa::Integer + TryInto<u8>) {

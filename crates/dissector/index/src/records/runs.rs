@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::encode::uvarlong;
+use kafkascope_protocol::wire::{self, Bytes};
 use kafkascope_query::history::{BatchHistory, History, Role};
 
 use super::Run;
@@ -151,13 +152,7 @@ fn read_run(bytes: &mut &[u8]) -> Option<Run> {
 }
 
 fn read_number(bytes: &mut &[u8]) -> Option<u64> {
-    let mut number = 0;
-    for shift in (0..u64::BITS).step_by(7) {
-        let byte = *bytes.split_off_first()?;
-        number |= u64::from(byte & 0x7f) << shift;
-        if byte < 0x80 {
-            return Some(number);
-        }
-    }
-    None
+    let (rest, number) = wire::uvarlong(Bytes::new(bytes)).ok()?;
+    *bytes = rest.as_slice();
+    Some(number)
 }

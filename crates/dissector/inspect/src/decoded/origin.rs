@@ -13,18 +13,12 @@ pub struct Origin {
     /// Position of the first byte in its TCP stream.
     pub stream_offset: u64,
     pub names: Names,
-    chunks: Vec<Chunk>,
-    /// Only an index knows them.
-    files: Option<CaptureFiles>,
-}
-
-#[derive(Debug)]
-struct CaptureFiles {
-    /// Later sources of chunks are temporary files.
-    count: usize,
-    are_compressed: bool,
+    pub is_capture_compressed: bool,
     /// Comments of the packets before the end of the message.
-    comments: Vec<String>,
+    pub(super) comments: Vec<String>,
+    chunks: Vec<Chunk>,
+    /// The number of capture files. Later sources of chunks are temporary files.
+    file_count: usize,
 }
 
 impl Origin {
@@ -34,22 +28,12 @@ impl Origin {
             time: message.time,
             stream_offset: message.stream_offset,
             names: message.names.clone(),
+            is_capture_compressed: index.is_some_and(|index| index.status().is_decompressed()),
+            // A message can be read even if its comments can't.
+            comments: index.and_then(|index| index.comments_before(message.index).ok()).unwrap_or_default(),
             chunks: message.chunks.to_vec(),
-            files: index.map(|index| CaptureFiles {
-                count: index.capture_names().len(),
-                are_compressed: index.status().is_decompressed(),
-                // A message can be read even if its comments can't.
-                comments: index.comments_before(message.index).unwrap_or_default(),
-            }),
+            file_count: index.map_or(0, |index| index.capture_names().len()),
         }
-    }
-
-    pub(super) fn comments(&self) -> &[String] {
-        self.files.as_ref().map_or(&[], |files| &files.comments)
-    }
-
-    pub fn is_capture_compressed(&self) -> bool {
-        self.files.as_ref().is_some_and(|files| files.are_compressed)
     }
 
     /// The captured chunk that contains a byte of the frame.
@@ -76,6 +60,6 @@ impl Origin {
     }
 
     fn is_in_capture(&self, chunk: &Chunk) -> bool {
-        self.files.as_ref().is_some_and(|files| usize::from(chunk.place.source) < files.count)
+        usize::from(chunk.place.source) < self.file_count
     }
 }

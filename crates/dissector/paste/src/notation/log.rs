@@ -28,12 +28,8 @@ impl PastedLog {
     }
 }
 
-/// Parses text like [`parse`], but keeps the dumps of a log apart and ignores everything between them.
-pub fn parse_log(input: &[u8]) -> Result<PastedLog, PasteError> {
-    read_log(input).map(|(log, _)| log)
-}
-
-/// Like [`parse_log`], but also says where the ignored text looks like bytes.
+/// Parses text like [`parse`], but keeps the dumps of a log apart and ignores everything between them. Also says where
+/// the ignored text looks like bytes.
 pub fn read_log(input: &[u8]) -> Result<(PastedLog, Option<Skipped>), PasteError> {
     let Some(text) = decode(input) else {
         return Ok((PastedLog { parts: vec![parse(input)?], skipped: None }, None));

@@ -51,7 +51,7 @@ fn parses_bytea() {
             "7,\\x0000000f003c0002,2026-09-21",
         ],
     );
-    let rows = parse_log(b" payload\n---------\n \\x0c7402\n \\x0c7404\n(2 rows)\n").unwrap().parts;
+    let rows = read_log(b" payload\n---------\n \\x0c7402\n \\x0c7404\n(2 rows)\n").unwrap().0.parts;
     assert_eq!(rows.into_iter().map(|row| row.bytes).collect::<Vec<_>>(), [[12, 0x74, 2], [12, 0x74, 4]]);
     check(PasteFormat::Escapes, b"\0ab", &["b'\\x00ab'", "\\x00a\\x62"]);
     check(PasteFormat::Escapes, b"\0abg", &["\\x00abg"]);
@@ -591,25 +591,25 @@ fn splits_logs() {
         "Hi! This is what I send:\n\n00 00 00 0a 00 12 00 00\n00 00 00 01 ff ff\n\nand this is the answer:\n\n\
          0000000a000000010000 00000000\n\nThanks",
     ] {
-        let found = parse_log(log.as_bytes()).unwrap_or_else(|error| panic!("{error}\n{log}"));
+        let (found, _) = read_log(log.as_bytes()).unwrap_or_else(|error| panic!("{error}\n{log}"));
         let bytes: Vec<u8> = found.parts.iter().flat_map(|part| part.bytes.clone()).collect();
         assert_eq!((bytes, found.skipped), ([REQUEST, RESPONSE].concat(), None), "{log}");
     }
     // Truncated messages are kept apart.
-    let found = parse_log(b"sent 0000000a 0012 0000 0000\nreceived 0000000a 00000001 0000\n").unwrap();
+    let (found, _) = read_log(b"sent 0000000a 0012 0000 0000\nreceived 0000000a 00000001 0000\n").unwrap();
     assert_eq!(found.parts.iter().map(|part| part.bytes.len()).collect::<Vec<_>>(), [10, 10]);
     // One message on several lines isn't split.
-    let found = parse_log(b"sent 00000014 0012 0000\nsent 00000001 ffff\n").unwrap();
+    let (found, _) = read_log(b"sent 00000014 0012 0000\nsent 00000001 ffff\n").unwrap();
     assert_eq!(found.parts.len(), 1);
 }
 
 #[test]
 fn reports_skipped_dumps() {
     let log = "first\n00000000: 0000 000a 0012 0000 0000 0001 ffff\nsecond\n00000000: 0000 00g0 0000 0000 0000\n";
-    let found = parse_log(log.as_bytes()).unwrap();
+    let (found, _) = read_log(log.as_bytes()).unwrap();
     assert_eq!(found.parts.len(), 1);
     assert!(found.skipped.unwrap().to_string().contains("(line 4, column 16)"));
-    let error = parse_log(b"Nothing to see here, 12 times.\nNot even 0.\n").unwrap_err().to_string();
+    let error = read_log(b"Nothing to see here, 12 times.\nNot even 0.\n").unwrap_err().to_string();
     assert!(error.starts_with("nothing to decode: found no hex"), "{error}");
 }
 
@@ -724,7 +724,7 @@ fn takes_linear_time() {
                 let space = " ".repeat(length / 8);
                 let input = format!("{space}{prefix}{}{space}", piece.repeat(length / piece.len()));
                 work::take();
-                let _ = (parse_log(input.as_bytes()), parse_traffic(input.as_bytes()));
+                let _ = (read_log(input.as_bytes()), read_traffic(input.as_bytes()));
                 work::take()
             });
             assert!(small > 0 && large <= 5 * small, "{prefix:?} {piece:?}: {small}, then {large}");

@@ -16,12 +16,7 @@ pub enum Traffic {
     Streams(Streams),
 }
 
-/// Parses text as a dump of traffic. Other input has no packets.
-pub fn parse_traffic(input: &[u8]) -> Result<Traffic, PasteError> {
-    read_traffic(input).map(|(traffic, _)| traffic)
-}
-
-/// Like [`parse_traffic`], but also says where the text around the traffic looks like bytes.
+/// Parses text as a dump of traffic. Other input has no packets. Also says where the text around it looks like bytes.
 pub fn read_traffic(input: &[u8]) -> Result<(Traffic, Option<Skipped>), PasteError> {
     let text = decode(input).unwrap_or_default();
     if let Some(streams) = strace::parse(&text) {

@@ -8,25 +8,18 @@ use crate::encode::error::mismatch;
 use crate::encode::value::{Json, Object};
 use crate::encode::{Record, RecordBatch};
 
-/// What to do with the codec in the attributes of a batch.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Codecs {
-    Apply,
-    Remove,
-}
-
 /// Encodes a records field: base64 of its bytes, or an array of batches.
-pub(super) fn records(json: &Json, codecs: Codecs) -> Converted<Vec<u8>> {
+pub(super) fn records(json: &Json) -> Converted<Vec<u8>> {
     let Json::Array(batches) = json else { return base64(json).or_else(|_| mismatch("record batches")) };
     let mut encoded = Vec::new();
     for (index, batch) in batches.iter().enumerate() {
-        encoded.extend(any_batch(batch, codecs).map_err(|error| error.at(index))?);
+        encoded.extend(any_batch(batch).map_err(|error| error.at(index))?);
     }
     Ok(encoded)
 }
 
 /// Encodes a batch of any format.
-pub(crate) fn any_batch(json: &Json, codecs: Codecs) -> Converted<Vec<u8>> {
+pub(crate) fn any_batch(json: &Json) -> Converted<Vec<u8>> {
     let Json::Object(object) = json else { return mismatch("a record batch") };
     if let Some(partial) = bytes(object, "_partial")? {
         return Ok(partial);
@@ -34,10 +27,7 @@ pub(crate) fn any_batch(json: &Json, codecs: Codecs) -> Converted<Vec<u8>> {
     if object.keys().any(|key| key.starts_with("_undecoded")) {
         return mismatch("a record batch without undecoded bytes");
     }
-    let mut attributes: i16 = number(object, "attributes")?.unwrap_or(0);
-    if codecs == Codecs::Remove {
-        attributes &= !CODEC_BITS;
-    }
+    let attributes: i16 = number(object, "attributes")?.unwrap_or(0);
     match number(object, "magic")?.unwrap_or(2_u8) {
         magic @ (0 | 1) => legacy::messages(object, magic, attributes),
         2 => batch(object, attributes),

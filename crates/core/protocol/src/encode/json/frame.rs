@@ -1,7 +1,6 @@
 //! Headers and bodies from JSON.
 
 use super::Converter;
-use super::batches::Codecs;
 use super::members::Converted;
 use crate::encode::Datum;
 use crate::encode::error::mismatch;
@@ -37,5 +36,5 @@ pub(crate) fn body(catalog: &Catalog, plan: &Plan, json: Option<&Json>) -> Conve
 
 fn converter<'p>(catalog: &'p Catalog, plan: &'p Plan) -> Converted<Converter<'p>> {
     let Some(schema) = catalog.schema_for(&plan.name, plan.version) else { return mismatch("a known schema") };
-    Ok(Converter { schema, plan, keeps_defaults: false, codecs: Codecs::Apply })
+    Ok(Converter { schema, plan, keeps_defaults: false })
 }

@@ -5,7 +5,7 @@
 
 use super::Reconciler;
 use crate::encode::batch::CODEC_BITS;
-use crate::encode::json::batches::{Codecs, any_batch};
+use crate::encode::json::batches::any_batch;
 use crate::encode::json::members::int64;
 use crate::encode::value::{Json, Object};
 use crate::protocol::Field;
@@ -32,7 +32,7 @@ impl Reconciler<'_> {
         let mut size = 0;
         for batch in batches {
             // The converter reports this error, with its path.
-            let Ok(encoded) = any_batch(batch, Codecs::Apply) else { return };
+            let Ok(encoded) = any_batch(batch) else { return };
             let (length, crc) = length_and_crc(&encoded).unzip();
             if differs(batch.get("batchLength"), length) || differs(batch.get("crc"), crc) {
                 return self.warn(warning);

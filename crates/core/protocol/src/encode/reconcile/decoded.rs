@@ -6,18 +6,9 @@ use crate::encode::precision::looks_rounded;
 use crate::encode::value::{Json, Object};
 use crate::protocol::{Plan, SchemaKind, Side};
 
-/// The side of a message in an envelope. Other payloads have none, and their fields aren't in a `body`.
-pub(super) fn side_of(plan: &Plan) -> Option<Side> {
-    match plan.kind {
-        SchemaKind::Request => Some(Side::Request),
-        SchemaKind::Response => Some(Side::Response),
-        _ => None,
-    }
-}
-
 /// Whether a schema has the outermost fields of a decoded form. This rules out most schemas without decoding.
 pub(super) fn has_keys_of(plan: &Plan, form: &Object) -> bool {
-    let fields = if side_of(plan).is_some() { form.get("body").and_then(Json::as_object) } else { Some(form) };
+    let fields = if plan.kind.side().is_some() { form.get("body").and_then(Json::as_object) } else { Some(form) };
     let mut keys = fields.into_iter().flat_map(Object::keys);
     keys.all(|key| key.starts_with('_') || find_field(plan, plan.top(), key).is_some())
 }
@@ -30,7 +21,7 @@ pub(super) fn explains(plan: &Plan, text: &[u8], form: &Object) -> bool {
         return false;
     }
     let Some(Json::Object(mut decoded)) = Json::from_text(text) else { return false };
-    if side_of(plan).is_none()
+    if plan.kind.side().is_none()
         && let Some(Json::Object(mut fields)) = decoded.remove("body")
     {
         for (key, json) in decoded.iter_mut() {

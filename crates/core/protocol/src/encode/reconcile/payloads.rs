@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use kafkascope_base::suggest::did_you_mean;
 
 use super::Reconciler;
-use super::decoded::{explains, has_keys_of, side_of};
+use super::decoded::{explains, has_keys_of};
 use super::fields::{fields, find_field};
 use crate::dissect::{Codec, DecodeOptions, RequestHead, fit_request, inflate, metadata_type, payload_plan};
 use crate::encode::error::{EncodeError, invalid, mismatch};
@@ -163,7 +163,7 @@ impl Reconciler<'_> {
         }
         let mut plans = source.plans(self.catalog, &raw);
         plans.retain(|plan| has_keys_of(plan, form));
-        let decode = |plan: &Plan| (self.payload_json)(self.catalog, plan, side_of(plan), &raw);
+        let decode = |plan: &Plan| (self.payload_json)(self.catalog, plan, plan.kind.side(), &raw);
         let Some(plan) = plans.iter().find(|plan| explains(plan, &decode(plan), form)) else {
             return Err(contradiction(key, &plans));
         };
@@ -172,7 +172,7 @@ impl Reconciler<'_> {
         }
         // The payload may contain further ones.
         let was_explanation = std::mem::replace(&mut self.is_explanation, true);
-        let result = if side_of(plan).is_some() {
+        let result = if plan.kind.side().is_some() {
             self.part(plan, form, "body")
         } else {
             self.structure(plan, plan.top(), form)
@@ -201,7 +201,7 @@ impl Reconciler<'_> {
             (None, None) => self.choose_plan(source, form)?,
         };
         form.remove(SCHEMA);
-        if let Some(side) = side_of(plan) {
+        if let Some(side) = plan.kind.side() {
             check_keys(form, &["header", "body", "_trailing"])?;
             return self.encode_message(plan, side, plan.version, form);
         }

@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::fmt;
 
+use kafkascope_base::json_syntax::string_length;
 use serde::de::{self, Deserialize, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -130,15 +131,4 @@ fn without_comments(text: &str) -> String {
         rest = after;
     }
     out
-}
-
-/// Length of the JSON string at the start of a text, with its quotes.
-fn string_length(text: &str) -> usize {
-    let mut is_escaped = true;
-    let end = text.bytes().position(|byte| {
-        let is_end = byte == b'"' && !is_escaped;
-        is_escaped = byte == b'\\' && !is_escaped;
-        is_end
-    });
-    end.map_or(text.len(), |end| end + 1)
 }

@@ -19,12 +19,7 @@ pub(crate) struct Subject<'c> {
 
 impl<'c> Subject<'c> {
     pub(crate) fn new(catalog: &'c Catalog, plan: &'c Plan) -> Self {
-        let side = match plan.kind {
-            SchemaKind::Request => Some(Side::Request),
-            SchemaKind::Response => Some(Side::Response),
-            _ => None,
-        };
-        Self { catalog, plan, layout: side.map(|side| MessageLayout::new(catalog, plan, side)) }
+        Self { catalog, plan, layout: plan.kind.side().map(|side| MessageLayout::new(catalog, plan, side)) }
     }
 
     /// All versions of all messages and payloads.

@@ -1,7 +1,7 @@
 //! Encodes the pages of a column chunk: <https://parquet.apache.org/docs/file-format/data-pages/encodings/>.
 //!
 //! The library writes page headers and the footer. Its own encoders take values one by one, although most columns have
-//! long runs, and allocate each page several times. With them, most exports take 1.4 to 2 times as long.
+//! long runs, and allocate each page several times. With them, most exports need 1.4 to 2 times the instructions.
 
 use std::cmp::Ordering;
 use std::sync::Arc;

@@ -17,7 +17,7 @@ const NOTATIONS: [&str; 8] = [
 ];
 
 fn is_frame(input: &[u8]) -> bool {
-    parse_log(input).is_ok_and(|log| matches!(log.parts.as_slice(), [part] if part.bytes == FRAME))
+    read_log(input).is_ok_and(|(log, _)| matches!(log.parts.as_slice(), [part] if part.bytes == FRAME))
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn finds_bytes_in_any_text() {
 #[test]
 fn wrapped_base64_stays_together() {
     let text = format!("sent:\n{}\n{}\nZm9v\nThanks", "A".repeat(75) + "a", "A".repeat(75) + "z");
-    let lengths: Vec<_> = parse_log(text.as_bytes()).unwrap().parts.iter().map(|part| part.bytes.len()).collect();
+    let lengths: Vec<_> = read_log(text.as_bytes()).unwrap().0.parts.iter().map(|part| part.bytes.len()).collect();
     assert_eq!(lengths, [57 + 57 + 3]);
 }
 
@@ -68,7 +68,7 @@ fn reads_saved_text() {
 #[test]
 fn numbers_in_sentences_are_not_bytes() {
     for text in ["reader stopped: unsupported magic (2)", "no leader for partitions [1, 2]", "timed out after 300000"] {
-        assert_eq!(parse_log(text.as_bytes()), Err(PasteError::Empty), "{text}");
+        assert_eq!(read_log(text.as_bytes()).err(), Some(PasteError::Empty), "{text}");
     }
     for number in ["1525458452426752", "10000000000000000000", "16030100", "15254584 52426752"] {
         for sentence in [
@@ -81,7 +81,7 @@ fn numbers_in_sentences_are_not_bytes() {
             "consumer failed: KafkaError{code=_BAD_MSG,val=-199,str=\"bad batch at offset {}\"}",
         ] {
             let line = sentence.replace("{}", number);
-            assert!(parse_log(line.as_bytes()).is_err(), "{line}");
+            assert!(read_log(line.as_bytes()).is_err(), "{line}");
             let frame = format!("sent: {}", NOTATIONS[0]);
             for text in [format!("{line}\n{frame}"), format!("{frame}\n{line}")] {
                 assert!(is_frame(text.as_bytes()), "{text}");
@@ -102,7 +102,7 @@ fn hex_without_letters_is_bytes_if_more_speaks_for_it() {
         ("first bytes are 16030100", 4),
         ("sent: 00 00 00 20 00 03 00 01\nsent: 31 32 33 34", 12),
     ] {
-        assert_eq!(parse_log(text.as_bytes()).unwrap().parts[0].bytes.len(), length, "{text}");
+        assert_eq!(read_log(text.as_bytes()).unwrap().0.parts[0].bytes.len(), length, "{text}");
     }
 }
 

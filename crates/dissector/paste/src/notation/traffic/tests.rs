@@ -4,7 +4,7 @@ use super::*;
 use crate::notation::Transfer;
 
 fn transfers(text: &str) -> Vec<Transfer> {
-    let Ok(Traffic::Streams(found)) = parse_traffic(text.as_bytes()) else { panic!("{text}") };
+    let Ok((Traffic::Streams(found), _)) = read_traffic(text.as_bytes()) else { panic!("{text}") };
     found.transfers
 }
 
@@ -47,7 +47,7 @@ fn random_data_round_trips() {
             sides[side].extend(&bytes);
             packets.push(bytes);
         }
-        assert_eq!(parse_traffic(dump.as_bytes()), Ok(Traffic::Packets(packets)), "{dump}");
+        assert_eq!(read_traffic(dump.as_bytes()).unwrap().0, Traffic::Packets(packets), "{dump}");
         for text in [hex, raw, trace] {
             let mut found = [Vec::<u8>::new(), Vec::new()];
             for transfer in transfers(&text) {
