@@ -62,6 +62,22 @@ fn refetched(offset: i64, is_looked_up: bool) -> (String, bool) {
 }
 
 #[test]
+fn a_partition_that_two_members_skip_counts_once() {
+    let mut scenario = Scenario::new();
+    for (link, end) in [(FETCHER, 5), (Link("billing-2", 3, 1), 7)] {
+        let no_offset = [("topics[0].name", text("t")), ("topics[0].partitions[0].committedOffset", int(-1))];
+        scenario.exchange(link, ApiKey::OFFSET_FETCH, 5, &[("groupId", text("billing"))], &no_offset);
+        let latest =
+            [("replicaId", int(-1)), ("topics[0].name", text("t")), ("topics[0].partitions[0].timestamp", int(-1))];
+        let listed = [("topics[0].name", text("t")), ("topics[0].partitions[0].offset", int(end))];
+        scenario.exchange(link, ApiKey::LIST_OFFSETS, 5, &latest, &listed);
+        fetch(&mut scenario, link, end..end, end);
+    }
+    let finding = scenario.findings().into_iter().find(|it| it.info.name == "skipped-records").unwrap();
+    assert!(super::plain(&finding).ends_with("up to 7 records in 1 partition."), "{}", super::plain(&finding));
+}
+
+#[test]
 fn a_dropped_prefetch_is_not_prominent() {
     let summary = |count| {
         format!(

@@ -21,7 +21,8 @@ figures! {
 struct LateStart {
     /// The lookups for the first of these partitions.
     lookups: Tally,
-    figures: StartedAtEnd,
+    /// By partition. Until the group commits, each new owner of a partition skips the same offsets again.
+    skipped: HashMap<i32, i64>,
 }
 
 /// The commits with which a group has skipped offsets of one topic.
@@ -40,21 +41,22 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
 
 fn started_at_end(cx: &Context<'_>, cases: &mut Cases) {
     let mut late_starts = Ordered::default();
-    for (&(_, (topic, _)), position) in cx.partitions.positions.all.rows() {
+    for (&(_, (topic, partition)), position) in cx.partitions.positions.all.rows() {
         let Some(start) = &position.first_start else { continue };
         let Some(group) = start.group else { continue };
         let Some(skipped) = skipped_by_reset(start) else { continue };
-        let late = late_starts.entry((group, topic)).or_insert_with(|| LateStart {
-            lookups: start.responses.clone(),
-            figures: StartedAtEnd { records: 0, partitions: 0 },
-        });
+        let late = late_starts
+            .entry((group, topic))
+            .or_insert_with(|| LateStart { lookups: start.responses.clone(), skipped: HashMap::default() });
         late.lookups.is_selected |= start.responses.is_selected;
-        late.figures.records = late.figures.records.saturating_add(skipped);
-        late.figures.partitions += 1;
+        let most = late.skipped.entry(partition).or_default();
+        *most = skipped.max(*most);
     }
     let served = groups_with_records(cx);
     for ((group, topic), late) in late_starts {
-        let case = cases.add(Subject::ALL.topic(topic), &late.lookups, late.figures);
+        let records = late.skipped.values().copied().fold(0, i64::saturating_add);
+        let figures = StartedAtEnd { records, partitions: late.skipped.len() as u64 };
+        let case = cases.add(Subject::ALL.topic(topic), &late.lookups, figures);
         case.also(Subject::ALL.group(group)).filter("api in {OffsetFetch, ListOffsets}");
         // Starting at the end is the default, and only puzzles while nothing arrives.
         let may_have_got_records = served.contains(&(Some(group), topic)) || served.contains(&(None, topic));
