@@ -313,6 +313,8 @@ struct Loader {
     error: Option<ServerError>,
     /// The previous value, if it was the key of a schema in the `_schemas` topic.
     schema_key: Option<(String, i32)>,
+    /// A key came before the first row, so keys precede their values.
+    has_keys_first: bool,
 }
 
 impl Loader {
@@ -325,9 +327,9 @@ impl Loader {
             return;
         }
         let Ok(json) = serde_json::from_str::<Value>(value.get()) else { return self.registry.damaged_rows += 1 };
-        // kcat prints nothing for a tombstone, so the next key follows.
         if json.get("keytype").is_some() {
-            self.add_tombstone(key);
+            self.has_keys_first |= !self.has_rows;
+            self.add_empty_value(key);
         }
         let row = Row::from_json(&json);
         if row.is_none() {
@@ -340,6 +342,13 @@ impl Loader {
             Some(true) => self.has_rows = true,
             Some(false) => self.has_nameless_row = true,
             None => self.error = self.error.take().or_else(|| ServerError::from_json(&json)),
+        }
+    }
+
+    /// kcat prints nothing for a tombstone. If values come first, the key belongs to the previous one instead.
+    fn add_empty_value(&mut self, schema_key: Option<(String, i32)>) {
+        if self.has_keys_first {
+            self.add_tombstone(schema_key);
         }
     }
 
@@ -366,7 +375,7 @@ impl Loader {
 
     fn finish(mut self) -> Result<SavedRegistry, String> {
         let key_without_value = self.schema_key.take();
-        self.add_tombstone(key_without_value);
+        self.add_empty_value(key_without_value);
         // Also among valid pages, because the rows of one page are missing.
         if let Some(ServerError { code, message }) = self.error {
             return Err(format!("the file has an error of the registry instead of schemas: {message} (code {code})"));

@@ -147,6 +147,13 @@ fn tombstones_count_as_kcat_prints_them() {
 }
 
 #[test]
+fn a_key_after_its_value_is_no_tombstone() {
+    let key = json!({ "keytype": "SCHEMA", "subject": "a", "version": 1, "magic": 1 });
+    let registry = SavedRegistry::parse(&format!("{}\t{key}", row("a", 1, 1, "first"))).unwrap();
+    assert_eq!(by_id(&registry, 1, None), "first");
+}
+
+#[test]
 fn explains_files_without_schemas() {
     for (file, expected) in [
         ("", "no registered schemas"),
