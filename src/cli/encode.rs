@@ -88,33 +88,31 @@ impl Warnings {
 }
 
 enum Writer<'c> {
-    Raw,
-    Text(Listing),
+    Bytes(Listing),
     Capture(EncodedCapture<'c>),
 }
 
 impl<'c> Writer<'c> {
     fn new(format: EncodeFormat, catalog: &'c Catalog, out: &mut Vec<u8>) -> Self {
         let notation = match format {
-            EncodeFormat::Raw => return Self::Raw,
+            EncodeFormat::Raw => None,
             EncodeFormat::Pcapng => return Self::Capture(EncodedCapture::new(catalog, out)),
-            EncodeFormat::Hex => Notation::Hex,
-            EncodeFormat::Rust => Notation::Rust,
-            EncodeFormat::Go => Notation::Go,
-            EncodeFormat::Python => Notation::Python,
-            EncodeFormat::C => Notation::C,
+            EncodeFormat::Hex => Some(Notation::Hex),
+            EncodeFormat::Rust => Some(Notation::Rust),
+            EncodeFormat::Go => Some(Notation::Go),
+            EncodeFormat::Python => Some(Notation::Python),
+            EncodeFormat::C => Some(Notation::C),
         };
-        Self::Text(Listing::new(notation))
+        Self::Bytes(Listing::new(notation))
     }
 
     fn write(&mut self, out: &mut Vec<u8>, number: u64, placed: &mut PlacedMessage) -> Result<(), EncodeError> {
         let message = &placed.message;
         match self {
-            Self::Raw => out.extend_from_slice(&message.frame),
-            Self::Text(listing) => {
+            Self::Bytes(listing) => {
                 let about = format!("message {number}: {}", message.label);
                 // Only captures have a header that waits in the buffer, so a long text needs no copy.
-                *out = listing.entry(number, &about, &message.frame).into_bytes();
+                *out = listing.entry(number, &about, &message.frame);
             }
             Self::Capture(capture) => capture.write(out, placed)?,
         }

@@ -99,7 +99,7 @@ impl FileType {
             Self::Go => describe("Go code", "use `kafkascope show --format go`"),
             Self::Python => describe("Python code", "use `kafkascope show --format python`"),
             Self::C => describe("C code", "use `kafkascope show --format c`"),
-            Self::Raw => describe("raw bytes", "use `kafkascope encode --format raw`"),
+            Self::Raw => describe("raw bytes", "use `kafkascope show --format raw`"),
             Self::Values => describe("the values of records", "use `kafkascope records --format value`"),
             Self::Spreadsheet => describe("a spreadsheet", CONVERT),
             Self::Yaml => describe("YAML", "convert the JSON of `kafkascope export`"),

@@ -54,6 +54,8 @@ pub(crate) enum ShowFormat {
     Dump,
     /// The bytes in hex
     Hex,
+    /// The bytes themselves
+    Raw,
     /// The bytes as Rust code
     Rust,
     /// The bytes as Go code
@@ -74,6 +76,7 @@ impl Format for ShowFormat {
             Self::Html => FileType::Html,
             Self::Dump => FileType::HexDump,
             Self::Hex => FileType::Hex,
+            Self::Raw => FileType::Raw,
             Self::Rust => FileType::Rust,
             Self::Go => FileType::Go,
             Self::Python => FileType::Python,

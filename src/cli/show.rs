@@ -22,11 +22,12 @@ pub(super) fn run(arguments: &ShowArgs, context: &Context) -> anyhow::Result<End
         ShowFormat::Dump => {
             reading::read_as(FormatTraits::browsed(), &|input, options, out| dump::write(input, options, out), context)
         }
-        ShowFormat::Hex => bytes(Notation::Hex),
-        ShowFormat::Rust => bytes(Notation::Rust),
-        ShowFormat::Go => bytes(Notation::Go),
-        ShowFormat::Python => bytes(Notation::Python),
-        ShowFormat::C => bytes(Notation::C),
+        ShowFormat::Hex => bytes(Some(Notation::Hex)),
+        ShowFormat::Raw => bytes(None),
+        ShowFormat::Rust => bytes(Some(Notation::Rust)),
+        ShowFormat::Go => bytes(Some(Notation::Go)),
+        ShowFormat::Python => bytes(Some(Notation::Python)),
+        ShowFormat::C => bytes(Some(Notation::C)),
         ShowFormat::Json => anyhow::bail!("--format json needs --packet; for messages, use `kafkascope export`"),
         // Only a terminal gets the bytes, because scripts read the trees.
         ShowFormat::Text if context.output.style.device.width().is_some() => {

@@ -61,6 +61,7 @@ fn binary_data_goes_to_pipes_but_not_to_terminals() {
     let folder = Folder::new();
     for command in [
         "slice tour -c 1",
+        "show tour -c 1 --format raw",
         "encode request.json --format raw",
         "encode request.json --format pcapng",
         #[cfg(feature = "parquet")]

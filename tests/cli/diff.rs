@@ -168,6 +168,7 @@ fn bytes_are_those_of_the_frame() {
     let (_file, path) = saved(&requests(&[(18, b"")]));
     let show = |format| stdout(&["show", "--format", format, &path]);
     assert_eq!(hex(&show("hex").replace([' ', '\n'], "")), b"\0\0\0\x0d\0\x12\0\0\0\0\0\x01\0\x03app");
+    assert_eq!(show("raw").as_bytes(), hex(&show("hex")));
     for format in ["hex", "rust", "go", "python", "c"] {
         let output = kafkascope(&["explain"]).write_stdin(show(format)).output().unwrap();
         assert!(String::from_utf8(output.stdout).unwrap().contains("v0 [0x0000, 17B]"), "{format}");

@@ -1,4 +1,4 @@
-//! Bytes as hex or as source code.
+//! Bytes as they are, as hex, or as source code.
 
 use std::io::{self, Write};
 
@@ -60,29 +60,31 @@ impl Notation {
 /// The bytes of several messages, separated by empty lines.
 #[derive(Debug)]
 pub struct Listing {
-    notation: Notation,
+    /// Without one, the bytes follow each other as they are.
+    notation: Option<Notation>,
     is_empty: bool,
 }
 
 impl Listing {
-    pub fn new(notation: Notation) -> Self {
+    pub fn new(notation: Option<Notation>) -> Self {
         Self { notation, is_empty: true }
     }
 
-    /// The lines of the next message. In code, `about` is its comment, and `number` ends the name of its variable.
-    pub fn entry(&mut self, number: u64, about: &str, bytes: &[u8]) -> String {
+    /// The output for the next message. In code, `about` is its comment, and `number` ends the name of its variable.
+    pub fn entry(&mut self, number: u64, about: &str, bytes: &[u8]) -> Vec<u8> {
+        let Some(notation) = self.notation else { return bytes.to_vec() };
         let is_first = std::mem::take(&mut self.is_empty);
         let separator = if is_first { "" } else { "\n" };
-        let comment = self.notation.comment().map(|mark| format!("{mark} {}\n", escape::visible(about)));
+        let comment = notation.comment().map(|mark| format!("{mark} {}\n", escape::visible(about)));
         // Whether others follow isn't known at the first one.
         let suffix = if is_first { String::new() } else { format!("_{number}") };
         // The text is up to six times as long as the bytes, so it is built in one place.
         let mut text = format!("{separator}{}", comment.unwrap_or_default());
-        self.notation.append(&mut text, bytes, &suffix);
-        if self.notation == Notation::Hex {
+        notation.append(&mut text, bytes, &suffix);
+        if notation == Notation::Hex {
             text.push('\n');
         }
-        text
+        text.into_bytes()
     }
 }
 
@@ -95,7 +97,7 @@ fn row(bytes: &[u8], prefix: &str, suffix: &str) -> String {
 /// Messages with secrets are [unavailable](Summary::unavailable): masked bytes would look like real ones.
 pub fn write<'p>(
     input: Input<'_, 'p>,
-    (notation, warn): (Notation, fn(&str)),
+    (notation, warn): (Option<Notation>, fn(&str)),
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
@@ -115,7 +117,7 @@ pub fn write<'p>(
             about = format!("{about}, truncated after {} by {}", byte_count(message.frame.len() as u64), cut.found());
             warn(&about);
         }
-        out.write_all(listing.entry(number, &about, &message.frame).as_bytes())?;
+        out.write_all(&listing.entry(number, &about, &message.frame))?;
         out.flush()
     })?;
     let refusal = first_withheld.map(|first| match withheld_count - 1 {
