@@ -150,7 +150,7 @@ fn anomalies(summary: &Summary) -> [Count<'static>; 18] {
         ("guessed_unconfirmed", messages.unconfirmed, "message start(s) guessed"),
         ("unmatched_responses", messages.unmatched, "unmatched response(s)"),
         ("negative_latencies", messages.negative_latencies, "response(s) timestamped before the request"),
-        ("out_of_order", messages.out_of_order, "message(s) found too late to be listed in the order of time"),
+        ("out_of_order", messages.out_of_order, "message(s) recognized late, and so out of time order"),
         ("invalid_lengths", messages.invalid_lengths, "invalid frame length(s)"),
         ("over_limit", messages.over_limit, "connection(s) truncated at the buffer limit (raise it with --max-frame)"),
         ("proxy_protocol", proxies.proxy_protocol, "connection(s) with PROXY protocol header"),

@@ -71,11 +71,7 @@ fn says_when_the_window_is_exceeded() {
     let path = folder.path().join("stalled.pcapng");
     std::fs::write(&path, stalled(1200, 30_000)).unwrap();
     let output = kafkascope(&["list", "-f", "response", path.to_str().unwrap()]).output().unwrap();
-    assert!(
-        String::from_utf8(output.stderr)
-            .unwrap()
-            .contains("1 message found too late to be listed in the order of time")
-    );
+    assert!(String::from_utf8(output.stderr).unwrap().contains("1 message recognized late, and so out of time order"));
 }
 
 #[test]

@@ -89,7 +89,7 @@ impl Rule {
         let mut is_found = false;
         for part in self.pieces.iter_mut().flatten().flatten() {
             if let Part::Value { paths, format, .. } = part
-                && paths.iter().any(|path| path.keys.last().is_some_and(|key| &**key == "memberId"))
+                && paths.iter().any(|path| path.keys.last().is_some_and(|key| matches!(&**key, "memberId" | "leader")))
             {
                 (*format, is_found) = (Format::ShortMember, true);
             }
