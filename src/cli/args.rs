@@ -374,7 +374,7 @@ pub(crate) struct StatsArgs {
     ///
     /// The tables are api, client, topic, partition, group, member, rebalance, transaction, error, connection and
     /// broker. The fields are `host` and those of filters, such as `user` or `records.key`; `-f help` lists them.
-    /// `group,topic,partition` and `group,topic` also have the lag, and are sorted by it.
+    /// `group` with `topic`, `partition` or both also has the lag, and is sorted by it.
     #[arg(long, value_name = "FIELD", value_delimiter = ',')]
     pub(crate) by: Vec<String>,
     /// Put the rows with the largest COLUMN first: bytes, p99, lag

@@ -261,16 +261,8 @@ fn plan_row(catalog: &Catalog, plan: &Plan, field: &Field, depth: usize, rows: &
         codes: codes(catalog, field.enumeration),
         about: catalog.about(field).map(str::to_owned),
     });
-    if let Some(inner) = inner_struct(plan, field.ty) {
+    if let Some(inner) = plan.struct_in(field.ty) {
         plan_rows(catalog, plan, inner, depth + 1, rows);
-    }
-}
-
-fn inner_struct(plan: &Plan, ty: Type) -> Option<&Struct> {
-    match ty {
-        Type::Struct(id) => Some(plan.structure(id)),
-        Type::Array(id) | Type::CompactArray(id) => inner_struct(plan, plan.element(id).ty),
-        _ => None,
     }
 }
 

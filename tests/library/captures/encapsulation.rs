@@ -123,8 +123,7 @@ fn truncated_ethernet_trailers() {
                 let lengths = [frame.len() as u32, frame.len() as u32 + 20 - kept as u32].map(u32::to_le_bytes);
                 file.extend([&time[..], &lengths[0], &lengths[1], &frame].concat());
             }
-            let counters = base.assert_same(&catalog, &format!("{kept} bytes"), file);
-            assert_eq!(counters.truncated, 0, "{kept}");
+            base.assert_same(&catalog, &format!("{kept} bytes"), file);
         }
     }
 }

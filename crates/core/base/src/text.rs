@@ -39,6 +39,17 @@ pub fn write_first_bytes(out: &mut String, bytes: &[u8]) {
     }
 }
 
+/// Appends `base_offset` as `baseOffset`.
+pub fn write_camel_case(out: &mut String, snake_case: &str) {
+    let mut words = snake_case.split('_');
+    out.extend(words.next());
+    for word in words {
+        let mut letters = word.chars();
+        out.extend(letters.next().map(|first| first.to_ascii_uppercase()));
+        out.push_str(letters.as_str());
+    }
+}
+
 /// Formats bytes as hexadecimal pairs with spaces between them: `03 00`.
 pub fn spaced_hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(" ")

@@ -55,7 +55,7 @@ pub struct Follower<'a> {
 
 impl<'a> Follower<'a> {
     /// One that looks at the index at short intervals.
-    pub(crate) fn polling(cancelled: &'a AtomicBool) -> Self {
+    pub fn polling(cancelled: &'a AtomicBool) -> Self {
         Self { cancelled, wait: &|| std::thread::sleep(INTERVAL) }
     }
 }

@@ -2,6 +2,7 @@
 
 use arrayvec::ArrayVec;
 use kafkascope_base::time::civil_date;
+use uuid::Uuid;
 
 use crate::protocol::Logical;
 
@@ -41,13 +42,9 @@ pub fn number(out: &mut Text, logical: Logical, number: i64) -> Option<()> {
 pub fn bytes(out: &mut Text, logical: Logical, bytes: &[u8]) -> Option<()> {
     match logical {
         Logical::Decimal(scale) => decimal(out, bytes, scale),
-        Logical::Uuid if bytes.len() == 16 => {
-            let digit = |nibble: u8| if nibble < 10 { b'0' + nibble } else { b'a' + nibble - 10 };
-            for (index, byte) in bytes.iter().enumerate() {
-                out.extend(matches!(index, 4 | 6 | 8 | 10).then_some(b'-'));
-                out.extend([digit(byte >> 4), digit(byte & 0xf)]);
-            }
-            Some(())
+        Logical::Uuid => {
+            let id = Uuid::from_slice(bytes).ok()?.hyphenated();
+            out.try_extend_from_slice(id.encode_lower(&mut Uuid::encode_buffer()).as_bytes()).ok()
         }
         _ => None,
     }

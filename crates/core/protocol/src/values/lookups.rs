@@ -4,7 +4,7 @@ mod failure;
 mod fetch;
 
 use std::collections::{HashSet, VecDeque};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::{Arc, Condvar, Mutex, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
 use crate::record_schemas::registry::{Registry, SchemaId, SchemaType};

@@ -2,6 +2,7 @@
 
 pub(super) mod error;
 
+use kafkascope_base::text::write_camel_case;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::select::FieldPath;
 
@@ -70,22 +71,13 @@ pub(super) fn path(name: &str, catalog: &Catalog) -> Option<Field> {
         return Some(Field::Header(header.into()));
     }
     let path = path_in_record(name, catalog).or_else(|| path_in_message(name, catalog));
-    let path = path.or_else(|| path_in_message(&camel_case(name), catalog));
+    // Tables write `base_offset` for the `baseOffset` of messages.
+    let mut camel_case = String::new();
+    write_camel_case(&mut camel_case, name);
+    let path = path.or_else(|| path_in_message(&camel_case, catalog));
     // The table of records has the column `headers`.
     let header = name.strip_prefix("headers.").filter(|header| field::is_header_name(header));
     path.map(Field::Path).or_else(|| Some(Field::Header(header?.into())))
-}
-
-/// Tables write `base_offset` for the `baseOffset` of messages.
-fn camel_case(name: &str) -> String {
-    let mut words = name.split('_');
-    let mut camel = words.next().unwrap_or_default().to_owned();
-    for word in words {
-        let mut letters = word.chars();
-        camel.extend(letters.next().map(|first| first.to_ascii_uppercase()));
-        camel.extend(letters);
-    }
-    camel
 }
 
 /// Parses a path into the key or value of a record. Their names are the user's, so any of them is accepted.

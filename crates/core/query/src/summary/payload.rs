@@ -3,7 +3,7 @@
 use kafkascope_protocol::dissect::{
     DecodeContext, MessageLayout, TopicNames, Value, Visitor, dissect, dissect_payload, value_of,
 };
-use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, SchemaKind, Side};
+use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_protocol::select::{PlanMap, Selector};
 
 use super::interpreter::{Interpreter, Payload, PayloadStyle, SummarizePayload};

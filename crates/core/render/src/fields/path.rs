@@ -3,6 +3,7 @@
 //! Lengths, counts and tags aren't in that JSON. Their names start with `_`, so that they differ from a field that is
 //! called `size` or `key`.
 
+use kafkascope_base::text::write_camel_case;
 use kafkascope_base::units::integer;
 use kafkascope_protocol::dissect::{Member, Nesting, Part, Scope};
 use kafkascope_protocol::protocol::{Field, Form, Struct};
@@ -165,7 +166,7 @@ impl Path {
             Part::Trailing(_) => self.push_undecoded("_trailing"),
             _ => {
                 self.push_key("_");
-                self.push_camel_case(name);
+                write_camel_case(&mut self.text, name);
             }
         }
         self.open(start, Kind::Object);
@@ -246,16 +247,6 @@ impl Path {
             self.text.push('.');
         }
         self.text.push_str(key);
-    }
-
-    fn push_camel_case(&mut self, snake_case: &str) {
-        let mut words = snake_case.split('_');
-        self.text.extend(words.next());
-        for word in words {
-            let mut letters = word.chars();
-            self.text.extend(letters.next().map(|first| first.to_ascii_uppercase()));
-            self.text.push_str(letters.as_str());
-        }
     }
 }
 

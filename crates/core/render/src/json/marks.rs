@@ -6,7 +6,7 @@
 use kafkascope_protocol::dissect::{Cut, Fault, FaultKind, InflateError};
 use kafkascope_protocol::repair::Diagnosis;
 
-use super::{close_bracket, integer, member, number};
+use super::{close_bracket, member, number};
 
 /// Appends how the API and version were determined, unless they are certain.
 #[inline]

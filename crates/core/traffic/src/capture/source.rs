@@ -262,7 +262,7 @@ impl Spool {
         Self::create(&BUDGET, limit, false)
     }
 
-    /// As `Spool::with_limit`, for a writer that may be ahead of the reader by as many bytes as are kept behind it.
+    /// A spool with a limit, for a writer that may be ahead of the reader by as many bytes as are kept behind it.
     pub fn with_lead(limit: Option<u64>) -> io::Result<Self> {
         Self::create(&BUDGET, limit, true)
     }

@@ -3,7 +3,7 @@
 use super::legacy;
 use super::members::{Converted, base64, bytes, content, number, objects, wrong};
 use crate::dissect::CodecFraming;
-use crate::encode::batch::{CODEC_BITS, LOG_APPEND_TIME};
+use crate::encode::batch::LOG_APPEND_TIME;
 use crate::encode::error::mismatch;
 use crate::encode::value::{Json, Object};
 use crate::encode::{Record, RecordBatch};

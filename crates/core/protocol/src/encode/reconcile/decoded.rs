@@ -4,7 +4,7 @@ use super::UNKNOWN_TAGS;
 use super::fields::find_field;
 use crate::encode::precision::looks_rounded;
 use crate::encode::value::{Json, Object};
-use crate::protocol::{Plan, SchemaKind, Side};
+use crate::protocol::Plan;
 
 /// Whether a schema has the outermost fields of a decoded form. This rules out most schemas without decoding.
 pub(super) fn has_keys_of(plan: &Plan, form: &Object) -> bool {

@@ -2,7 +2,7 @@
 
 use kafkascope_protocol::dissect::{self, DecodeOutcome, Fault, MessageLayout, NodeKind, Part, Tree, Visitor};
 use kafkascope_protocol::encode::{self, Collector, RandomOptions};
-use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, SchemaKind, Side};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan};
 use kafkascope_testing::thoroughness;
 use proptest::test_runner::{Config, TestCaseError, TestRunner};
 use proptest::{prelude::any, prop_assert, prop_assert_eq};

@@ -22,7 +22,7 @@ struct LateStart {
     /// The lookups for the first of these partitions.
     lookups: Tally,
     /// By partition. Until the group commits, each new owner of a partition skips the same offsets again.
-    skipped: HashMap<i32, i64>,
+    skipped: HashMap<i64, i64>,
 }
 
 /// The commits with which a group has skipped offsets of one topic.
