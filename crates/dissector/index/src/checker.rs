@@ -6,7 +6,7 @@ use kafkascope_protocol::dissect::{
 use kafkascope_protocol::protocol::{Plan, Side};
 use kafkascope_traffic::conversation::Message;
 
-use super::entry::{MessageType, Problems, Record};
+use super::entry::{MessageType, Record};
 use super::message_index::MessageIndex;
 use super::page::{PackedPage, Packer, Page};
 
@@ -24,7 +24,7 @@ pub(super) struct UncheckedPage {
     /// The names that were known at the last of them. The records of Kafka's own topics have schemas.
     topics: TopicNames,
     /// Those of checked messages that weren't counted yet.
-    problems: Problems,
+    faulty: u64,
 }
 
 impl UncheckedPage {
@@ -37,7 +37,7 @@ impl UncheckedPage {
                 self.topics = message.topics.clone();
             }
         } else {
-            self.problems += checker.check_message(&mut record, message.frame, message.topics);
+            self.faulty += u64::from(checker.check_message(&mut record, message.frame, message.topics));
         }
         self.page.push(record, message.chunks);
     }
@@ -49,7 +49,7 @@ impl UncheckedPage {
         other.unchecked.append(&mut self.unchecked);
         other.frames.append(&mut self.frames);
         other.topics = self.topics.clone();
-        other.problems = std::mem::take(&mut self.problems);
+        other.faulty = std::mem::take(&mut self.faulty);
     }
 
     /// Starts another page. Keeps the allocations.
@@ -64,8 +64,8 @@ impl UncheckedPage {
 #[derive(Debug, Default)]
 pub(super) struct CheckedPage {
     pub(super) page: PackedPage,
-    /// Those that weren't counted before.
-    pub(super) problems: Problems,
+    /// The malformed messages that weren't counted before.
+    pub(super) faulty: u64,
 }
 
 /// Checks and compresses pages on one thread.
@@ -82,32 +82,32 @@ impl<'i, 'p> Checker<'i, 'p> {
     }
 
     pub(super) fn pack(&mut self, page: &mut UncheckedPage) -> CheckedPage {
-        let problems = self.check(page);
-        CheckedPage { page: self.packer.pack(&mut page.page), problems }
+        let faulty = self.check(page);
+        CheckedPage { page: self.packer.pack(&mut page.page), faulty }
     }
 
-    /// Checks the messages that weren't checked yet. Returns the problems since the last call.
-    pub(super) fn check(&mut self, page: &mut UncheckedPage) -> Problems {
-        let UncheckedPage { page, unchecked, frames, topics, problems } = page;
+    /// Checks the messages that weren't checked yet. Returns the number of malformed ones since the last call.
+    pub(super) fn check(&mut self, page: &mut UncheckedPage) -> u64 {
+        let UncheckedPage { page, unchecked, frames, topics, faulty } = page;
         let mut rest = frames.as_slice();
         for place in unchecked.drain(..) {
             let Some(record) = page.record_mut(place as usize) else { continue };
             let (frame, after) = rest.split_at_checked(record.frame_length as usize).unwrap_or((rest, &[]));
             rest = after;
-            *problems += self.check_message(record, frame, topics);
+            *faulty += u64::from(self.check_message(record, frame, topics));
         }
         frames.clear();
-        std::mem::take(problems)
+        std::mem::take(faulty)
     }
 
-    /// Notes whether a message has faults and errors.
-    fn check_message(&mut self, record: &mut Record, frame: &[u8], topics: &TopicNames) -> Problems {
+    /// Notes whether a message has faults and errors. Returns whether it is malformed.
+    fn check_message(&mut self, record: &mut Record, frame: &[u8], topics: &TopicNames) -> bool {
         let number = record.message_type as usize;
         if number >= self.types.len() {
             let state = self.index.state();
             self.types.extend_from_slice(state.types.get(self.types.len()..).unwrap_or_default());
         }
-        let Some(message_type) = self.types.get(number) else { return Problems::default() };
+        let Some(message_type) = self.types.get(number) else { return false };
         let layout = MessageLayout { truncated: record.truncated(), ..message_type.layout };
         let may_have_errors = layout.side == Side::Response && layout.body.is_some_and(|plan| plan.top().has_errors);
         let mut visitor = CheckingVisitor {
@@ -124,7 +124,7 @@ impl<'i, 'p> Checker<'i, 'p> {
         };
         entry.has_faults = matches!(verdict, Verdict::Malformed(_) | Verdict::Incomplete);
         entry.has_errors = may_have_errors && visitor.has_errors || layout.marks.has(Marks::ERROR_TOKEN);
-        Problems { faulty: verdict.is_malformed().into(), failed: entry.has_errors.into() }
+        verdict.is_malformed()
     }
 }
 

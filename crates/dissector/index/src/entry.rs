@@ -1,7 +1,6 @@
 //! What the index stores about messages, besides the location of their bytes.
 
 use std::net::SocketAddr;
-use std::ops::AddAssign;
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Marks, MessageLayout};
@@ -105,20 +104,4 @@ pub(super) struct Endpoints {
     pub(super) client: SocketAddr,
     pub(super) broker: SocketAddr,
     pub(super) tls: Option<Tls>,
-}
-
-/// Numbers of messages with problems.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Problems {
-    /// Messages with decoding errors. Those with gaps are counted separately.
-    pub(super) faulty: u64,
-    /// Responses with error codes.
-    pub(super) failed: u64,
-}
-
-impl AddAssign for Problems {
-    fn add_assign(&mut self, other: Self) {
-        self.faulty += other.faulty;
-        self.failed += other.failed;
-    }
 }

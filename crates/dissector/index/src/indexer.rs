@@ -325,9 +325,9 @@ impl<'i, 'p> Writer<'i, 'p> {
         if !all && self.current.page.first() > 1 {
             return;
         }
-        let problems = self.checker.check(&mut self.current);
+        let faulty = self.checker.check(&mut self.current);
         let mut state = self.index.state_mut();
-        state.status.add(problems);
+        state.status.faulty += faulty;
         state.extend_last_page(&self.current.page);
     }
 
@@ -352,9 +352,9 @@ impl<'i, 'p> Writer<'i, 'p> {
 
     /// Adds the next compressed pages to the index.
     fn add(&self, pages: Vec<CheckedPage>) {
-        for CheckedPage { page, problems } in pages {
+        for CheckedPage { page, faulty } in pages {
             let mut state = self.index.state_mut();
-            state.status.add(problems);
+            state.status.faulty += faulty;
             state.last_page = Arc::new(Page::new(page.end()));
             state.pages.push(page);
         }

@@ -19,7 +19,7 @@ use kafkascope_traffic::conversation::{self, Event, Message, Unanswered, wire_si
 use kafkascope_traffic::stream::{self, ConnectionId, Spans, Transport};
 
 use super::catch_up::CatchUps;
-use super::entry::{Endpoints, Entry, MessageType, Problems};
+use super::entry::{Endpoints, Entry, MessageType};
 use super::error::IndexError;
 use super::events::EventLog;
 use super::find::Wanted;
@@ -122,8 +122,6 @@ pub struct Status {
     pub first: Option<Time>,
     /// Messages with decoding errors, except for those with missing bytes.
     pub faulty: u64,
-    /// Responses with an error code that isn't routine.
-    pub failed: u64,
     /// TLS totals.
     pub tls: stream::TlsCounters,
     /// The number of connections of each protocol other than Kafka and TLS.
@@ -165,11 +163,6 @@ impl Status {
     /// Whether offsets in the input count decompressed bytes. Among complete files, only compressed ones have no total.
     pub fn is_decompressed(&self) -> bool {
         self.input.can_look_ahead() && self.total.is_none()
-    }
-
-    pub(super) fn add(&mut self, problems: Problems) {
-        self.faulty += problems.faulty;
-        self.failed += problems.failed;
     }
 }
 

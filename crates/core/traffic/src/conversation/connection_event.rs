@@ -37,8 +37,6 @@ pub struct ConnectionEvent {
     pub client: SocketAddr,
     /// Broker address, or that of another server.
     pub broker: SocketAddr,
-    /// Time of the first packet.
-    pub opened: Time,
     /// Time of the first FIN or RST, or else when the event became apparent.
     pub time: Time,
     /// What happened.

@@ -324,7 +324,6 @@ impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
             connection: Some(connection.id).filter(|id| id.0 > 0),
             client: connection.sender(client),
             broker: connection.sender(client.opposite()),
-            opened: connection.opened,
             time: first.map_or(self.now, |first| first.time),
             kind,
         };

@@ -26,7 +26,7 @@ fn reports_who_closed_a_kafka_connection() {
     let kind = |end| {
         let mut connection = TestConnection::new(&catalog);
         connection.send(Forward, &request(1));
-        connection.events(end).first().map(|event| (event.kind, event.time.since(event.opened) / Time::SECOND))
+        connection.events(end).first().map(|event| (event.kind, event.time.nanoseconds() / Time::SECOND))
     };
     let closed = |by, is_reset| ConnectionEventKind::Closed { by, is_reset };
     assert_eq!(kind(closed_by(Backward, false)), Some((closed(Some(Side::Response), false), 9)));
