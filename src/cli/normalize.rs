@@ -26,7 +26,7 @@ pub(super) fn normalize(root: &Command, arguments: impl IntoIterator<Item = OsSt
     if command.is_none() && items.iter().any(is_interface) {
         command = Some("live");
         // On its own, it lists the interfaces.
-        for item in items.iter_mut().filter(|item| is_interface(item) && item.value.is_none()) {
+        for item in items.iter_mut().filter(|item| is_interface(item) && !item.has_value) {
             item.remove_option();
         }
     }
@@ -46,7 +46,7 @@ struct Item {
     flags: String,
     /// With its dashes; empty for a positional argument.
     option: String,
-    value: Option<String>,
+    has_value: bool,
 }
 
 impl Item {
@@ -73,8 +73,8 @@ fn split(root: &Command, arguments: impl Iterator<Item = OsString>) -> Vec<Item>
         if text == "--" {
             item.words.extend(&mut arguments);
         } else if let Some(long) = text.strip_prefix("--") {
-            let (name, value) = long.split_once('=').map_or((long, None), |(name, value)| (name, Some(value)));
-            (item.option, item.value) = (format!("--{name}"), value.map(str::to_owned));
+            let name = long.split_once('=').map_or(long, |(name, _)| name);
+            (item.option, item.has_value) = (format!("--{name}"), long.contains('='));
             definition = with_values().find(|option| option.get_long() == Some(name));
         } else if let Some(letters) = text.strip_prefix('-').filter(|letters| !letters.is_empty()) {
             item.option.clone_from(&text);
@@ -82,17 +82,17 @@ fn split(root: &Command, arguments: impl Iterator<Item = OsString>) -> Vec<Item>
                 && let Some((flags, value)) = letters.split_once(letter)
             {
                 (item.flags, item.option, definition) = (flags.to_owned(), format!("-{letter}"), by_letter(letter));
-                item.value = (!value.is_empty()).then(|| value.strip_prefix('=').unwrap_or(value).to_owned());
+                item.has_value = !value.is_empty();
             }
         }
-        if let Some(definition) = definition.filter(|_| item.value.is_none()) {
+        if let Some(definition) = definition.filter(|_| !item.has_value) {
             let is_option =
                 |word: &OsString| matches!(word.as_encoded_bytes(), [b'-', next, ..] if !next.is_ascii_digit());
             let is_value = |word: &OsString| {
                 (definition.is_allow_hyphen_values_set() || !is_option(word)) && !has_flag(root, word, definition)
             };
             let value = arguments.next_if(is_value);
-            item.value = value.as_ref().map(|value| value.to_string_lossy().into_owned());
+            item.has_value = value.is_some();
             item.words.extend(value);
         }
         items.push(item);
