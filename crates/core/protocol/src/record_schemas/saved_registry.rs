@@ -313,8 +313,8 @@ struct Loader {
     error: Option<ServerError>,
     /// The previous value, if it was the key of a schema in the `_schemas` topic.
     schema_key: Option<(String, i32)>,
-    /// A key came before the first row, so keys precede their values.
-    has_keys_first: bool,
+    /// If there are any, keys precede their values.
+    keys_before_first_row: usize,
 }
 
 impl Loader {
@@ -328,7 +328,7 @@ impl Loader {
         }
         let Ok(json) = serde_json::from_str::<Value>(value.get()) else { return self.registry.damaged_rows += 1 };
         if json.get("keytype").is_some() {
-            self.has_keys_first |= !self.has_rows;
+            self.keys_before_first_row += usize::from(!self.has_rows);
             self.add_empty_value(key);
         }
         let row = Row::from_json(&json);
@@ -347,7 +347,7 @@ impl Loader {
 
     /// kcat prints nothing for a tombstone. If values come first, the key belongs to the previous one instead.
     fn add_empty_value(&mut self, schema_key: Option<(String, i32)>) {
-        if self.has_keys_first {
+        if self.keys_before_first_row > 0 {
             self.add_tombstone(schema_key);
         }
     }

@@ -227,6 +227,7 @@ fn escape(out: &mut Vec<u8>, character: char) {
 
 /// Appends a key, a number and a comma.
 #[inline(always)]
+#[expect(clippy::inline_always, reason = "with a constant key, copying it needs no call")]
 pub fn number(out: &mut Vec<u8>, key: &[u8], number: u64) {
     out.extend_from_slice(key);
     integer(out, number);

@@ -90,8 +90,8 @@ fn reports_tls_and_failed_connections() {
     let connection = Connection { id: ConnectionId(0), ..TestConnection::new(&catalog).connection };
     conversations.unreachable(&connection, true);
     conversations.close_undecrypted(&Connection { id: ConnectionId(7), ..connection }, Close::EndOfCapture.into());
-    let (opened, time) = (Time::default(), Time::default());
-    let event = |connection, kind| ConnectionEvent { connection, client, broker, opened, time, kind };
+    let time = Time::default();
+    let event = |connection, kind| ConnectionEvent { connection, client, broker, time, kind };
     let tls = ConnectionEventKind::OtherProtocol { name: Some(TLS), is_answered: false, closed_by: None };
     let expected = [event(None, ConnectionEventKind::Failed { is_refused: true }), event(Some(ConnectionId(7)), tls)];
     assert_eq!(conversations.sink().1.connections, expected);
