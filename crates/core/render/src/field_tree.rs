@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use kafkascope_base::bits::MaskText;
-use kafkascope_protocol::dissect::{Node, NodeKind, Span};
+use kafkascope_protocol::dissect::{MessageLayout, Node, NodeKind, Span, Tree, dissect};
 
 use crate::tree_formatter::{NodeLine, TreeFormatter};
 
@@ -83,4 +83,9 @@ impl<T: FieldTree> FieldTree for Arc<T> {
     fn mask(&self, node: u32) -> Option<MaskText> {
         T::mask(self, node)
     }
+}
+
+/// Decodes a frame into a tree. This isn't generic, so the decoder is compiled here, where development builds optimize it.
+pub fn fill_tree<'p>(tree: &mut Tree<'p>, layout: &MessageLayout<'p>, frame: &[u8]) {
+    dissect(layout, frame, tree);
 }

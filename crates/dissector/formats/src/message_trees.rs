@@ -5,7 +5,8 @@ use std::num::NonZeroUsize;
 use std::ops::Range;
 
 use kafkascope_pipeline::{Budget, fill_in_order};
-use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, Tree, TreeMemory, dissect};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, Tree, TreeMemory};
+use kafkascope_render::field_tree::fill_tree;
 use kafkascope_render::tree_formatter::{TreeFormatter, title};
 use kafkascope_traffic::conversation::Message;
 
@@ -66,7 +67,7 @@ pub(crate) fn with_tree<'p, T>(
 ) -> (T, FaultSummary) {
     let catalog = decoding.catalog;
     let mut tree = Tree::reusing(std::mem::take(memory), decoding.with_topics(message.topics));
-    dissect(&message.layout, message.frame, &mut tree);
+    fill_tree(&mut tree, &message.layout, message.frame);
     let result = function(&TreeFormatter::new(catalog, &tree, message, &title(catalog, message)));
     let faults = FaultSummary::of(tree.faults());
     *memory = tree.into_memory();
