@@ -85,7 +85,9 @@ fn split(root: &Command, arguments: impl Iterator<Item = OsString>) -> Vec<Item>
                 item.has_value = !value.is_empty();
             }
         }
-        if let Some(definition) = definition.filter(|_| !item.has_value) {
+        if let Some(definition) = definition
+            && !item.has_value
+        {
             let is_option =
                 |word: &OsString| matches!(word.as_encoded_bytes(), [b'-', next, ..] if !next.is_ascii_digit());
             let is_value = |word: &OsString| {

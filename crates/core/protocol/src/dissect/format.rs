@@ -96,7 +96,7 @@ impl Format {
             Self::Float => self.number(bytes, |bytes| float_json(f32::from_be_bytes(bytes))),
             Self::Double => self.number(bytes, |bytes| float_json(f64::from_be_bytes(bytes))),
             Self::Uuid => match uuid(bytes) {
-                Some(text) => value(DecodedValue::Text(text), None),
+                Some(id) => value(DecodedValue::Text(id.to_string()), None),
                 None => self.misfit("a UUID as text or in 16 bytes", bytes),
             },
         }
@@ -126,11 +126,13 @@ fn float_json<F: Into<f64> + Copy + std::fmt::Debug>(number: F) -> String {
     }
 }
 
-/// In lower case, with dashes.
-fn uuid(bytes: &[u8]) -> Option<String> {
-    let id =
-        Uuid::from_slice(bytes).ok().or_else(|| str::from_utf8(bytes).ok()?.parse().ok().map(Hyphenated::into_uuid))?;
-    Some(id.to_string())
+/// Reads a UUID from its 16 bytes, or from text with dashes.
+fn uuid(bytes: &[u8]) -> Option<Uuid> {
+    if let Ok(id) = Uuid::from_slice(bytes) {
+        return Some(id);
+    }
+    let text = str::from_utf8(bytes).ok()?;
+    text.parse().ok().map(Hyphenated::into_uuid)
 }
 
 const NOT_UTF8: &str = r"not UTF-8: \xNN is a byte, \\ a backslash";
