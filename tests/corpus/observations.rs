@@ -6,20 +6,14 @@ use kafkascope_base::bounded::Names;
 use kafkascope_models::observation::{Batch, Field, Needs, ObservationReader, Row, key_hash};
 use kafkascope_protocol::dissect::{DecodeOptions, Member, Nesting, NodeKind, Scope, Tree, Value, Visitor, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
-use kafkascope_traffic::capture::{Captures, Reread};
-use kafkascope_traffic::conversation::{Message, MessageReader, MessageSink, Options};
+use kafkascope_traffic::conversation::{Message, MessageSink};
+
+use crate::shortcuts::read;
 
 pub(crate) fn check(path: &Path) {
     let catalog = &Catalog::builtin();
     let comparison = Comparison { catalog, reader: ObservationReader::new(catalog, true, Needs::FINDINGS) };
-    let mut reader = MessageReader::new(catalog, Options::default(), comparison);
-    let mut captures = Captures::open([path], Reread::No).unwrap();
-    while let Some(packet) = captures.next().transpose() {
-        if let Ok(packet) = packet {
-            reader.packet(&packet);
-        }
-    }
-    reader.finish();
+    read(path, catalog, comparison);
 }
 
 struct Comparison<'p> {

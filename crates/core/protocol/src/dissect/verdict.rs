@@ -22,9 +22,18 @@ pub enum Verdict {
 impl Verdict {
     /// Decodes a message for its verdict alone.
     pub fn of_message<'p>(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
-        let mut reader = VerdictReader { options, verdict: Self::Sound };
+        Self::with_first_mistake(options, layout, frame).0
+    }
+
+    /// Also returns the first fault that makes the message malformed.
+    pub(crate) fn with_first_mistake<'p>(
+        options: DecodeOptions<'p>,
+        layout: &MessageLayout<'p>,
+        frame: &[u8],
+    ) -> (Self, Option<Fault>) {
+        let mut reader = VerdictReader { options, verdict: Self::Sound, first_mistake: None };
         dissect::<dyn Visitor<'p>>(layout, frame, &mut reader);
-        reader.verdict
+        (reader.verdict, reader.first_mistake)
     }
 
     /// What one fault says about its message.
@@ -82,6 +91,7 @@ impl FaultKind {
 struct VerdictReader<'p> {
     options: DecodeOptions<'p>,
     verdict: Verdict,
+    first_mistake: Option<Fault>,
 }
 
 impl<'p> Visitor<'p> for VerdictReader<'p> {
@@ -103,5 +113,8 @@ impl<'p> Visitor<'p> for VerdictReader<'p> {
 
     fn fault(&mut self, fault: &Fault) {
         self.verdict.add_fault(fault);
+        if fault.kind.is_mistake() {
+            self.first_mistake.get_or_insert_with(|| fault.clone());
+        }
     }
 }

@@ -18,19 +18,19 @@ pub(super) fn review(catalog: &Catalog, message: &EncodedMessage, has_records: b
     let fit = if message.side == Side::Request { fit_request } else { fit_response };
     let layout = fit(catalog, key, version, &message.frame, true, 0).layout;
 
-    let mut soundness = Soundness { options: DecodeOptions::new(catalog), verdict: Verdict::Sound, mistake: None };
-    dissect::<dyn Visitor<'_>>(&layout, &message.frame, &mut soundness);
+    // These options withhold secrets, also from the texts of faults.
+    let (verdict, mistake) = Verdict::with_first_mistake(DecodeOptions::new(catalog), &layout, &message.frame);
     let mut warnings = Vec::new();
-    if let Some(mistake) = soundness.mistake {
-        warnings.push(format!("writing a malformed {}: {mistake}", message.label));
-    } else if soundness.verdict == Verdict::HarmlessFlaw {
+    if let Some(mistake) = mistake {
+        warnings.push(format!("writing a malformed {}: {}", message.label, mistake.text()));
+    } else if verdict == Verdict::HarmlessFlaw {
         warnings.push(format!("writing this {} with surplus bytes", message.label));
     }
 
     if !has_records {
         return warnings;
     }
-    if let Some(plan) = layout.body.filter(|plan| plan.version == version && !soundness.verdict.is_malformed())
+    if let Some(plan) = layout.body.filter(|plan| plan.version == version && !verdict.is_malformed())
         && let Some(refusal) = Refusals::of(catalog, plan).and_then(|refusals| refusals.find(&layout, &message.frame))
     {
         warnings.push(format!("writing an invalid {}: {refusal}", message.label));
@@ -46,39 +46,6 @@ pub(super) fn review(catalog: &Catalog, message: &EncodedMessage, has_records: b
     dissect::<dyn Visitor<'_>>(&layout, &message.frame, &mut batches);
     warnings.extend(batches.warnings.into_values());
     warnings
-}
-
-/// Finds the verdict, and the first fault that makes the message malformed.
-struct Soundness<'p> {
-    /// They withhold secrets, also from the texts of faults.
-    options: DecodeOptions<'p>,
-    verdict: Verdict,
-    mistake: Option<String>,
-}
-
-impl<'p> Visitor<'p> for Soundness<'p> {
-    fn interest(&self) -> Interest {
-        Interest::None
-    }
-
-    fn options(&self) -> Option<DecodeOptions<'p>> {
-        Some(self.options)
-    }
-
-    fn takes_plain_records(&self) -> bool {
-        true
-    }
-
-    fn part(&mut self, part: Part<'_>, _: Span) {
-        self.verdict.add_part(part);
-    }
-
-    fn fault(&mut self, fault: &Fault) {
-        self.verdict.add_fault(fault);
-        if self.verdict.is_malformed() {
-            self.mistake.get_or_insert_with(|| fault.text());
-        }
-    }
 }
 
 /// Validates each records field. As a visitor without options, it gets such a field as one value.
