@@ -382,6 +382,13 @@ fn payloads_are_summarized() {
 }
 
 #[test]
+fn join_response_names_the_leader() {
+    // JoinGroup v0 for a follower: error, generation, protocol, leader, member id, no members.
+    let body = [vec![0, 0], count(2), string(b"range"), string(b"a"), string(b"b"), count(0)].concat();
+    assert_eq!(summary_of(11, 0, Side::Response, &body, 0)[1], "generation 2, protocol range, member b, leader a");
+}
+
+#[test]
 fn what_is_odd_is_noted() {
     let mut body = count(1);
     body.extend([1, 156]);
