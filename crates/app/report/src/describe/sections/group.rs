@@ -19,6 +19,8 @@ const MAX_MEMBERS: usize = 8;
 struct Activity<'a> {
     clients: Vec<Instance>,
     topics: Ordered<Symbol, Reading<'a>>,
+    /// For each client with a captured member id, whether one of its ids is still in the group at the end.
+    has_stayed: Ordered<Instance, bool>,
 }
 
 pub(in crate::describe) fn sections(facts: &Facts<'_>, is_wanted: impl Fn(Subject) -> bool) -> Vec<Section> {
@@ -50,17 +52,25 @@ fn activities<'a>(facts: &Facts<'a>) -> Ordered<Symbol, Activity<'a>> {
             groups.entry(group).or_default().topics.entry(topic).or_default().add(facts, place, reader);
         }
     }
+    for membership in facts.models.groups.memberships() {
+        let Some(activity) = groups.get_mut(&membership.group) else { continue };
+        let has_stayed = activity.has_stayed.entry(membership.instance).or_default();
+        *has_stayed |= membership.left.is_none() && membership.removed.is_none();
+    }
     groups
 }
 
 fn section(facts: &Facts<'_>, name: Symbol, activity: &Activity<'_>) -> Option<Section> {
     let names = facts.names;
     let subject = Subject::ALL.group(name);
+    let client_text = |client: &Instance| {
+        let mark = if activity.has_stayed.get(client) == Some(&false) { " (former)" } else { "" };
+        format!("{} at {}{mark}", names.client(client.client()), client.host)
+    };
     let clients_with = |admission| {
         let chosen =
             activity.clients.iter().filter(|client| facts.models.groups.admission(name, **client) == admission);
-        let texts: Vec<_> =
-            chosen.map(|client| format!("{} at {}", names.client(client.client()), client.host)).collect();
+        let texts: Vec<_> = chosen.map(client_text).collect();
         listed(texts.into_iter(), MAX_MEMBERS)
     };
     let topics = activity.topics.iter().map(|(topic, reading)| reading.line(facts, &names.topic_label(*topic)));
