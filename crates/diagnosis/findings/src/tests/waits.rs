@@ -40,6 +40,20 @@ fn the_wrong_leader_is_reported_for_lookups_of_offsets() {
 }
 
 #[test]
+fn a_success_ends_an_error_even_if_only_responses_were_captured() {
+    for (after_retry, is_reported) in [(0, false), (CONCURRENT_TRANSACTIONS, true)] {
+        let mut scenario = Scenario::new();
+        for (id, code) in (1..).zip([CONCURRENT_TRANSACTIONS, after_retry].repeat(10)) {
+            let response =
+                [("responses[0].name", text("orders")), ("responses[0].partitionResponses[0].errorCode", int(code))];
+            scenario.response(SHOP, ApiKey::PRODUCE, 9, id, &response);
+            scenario.wait(if code == 0 { 2000 } else { 400 });
+        }
+        assert_eq!(names(scenario).contains(&"repeated-errors"), is_reported, "{after_retry}");
+    }
+}
+
+#[test]
 fn concurrent_transactions_are_routine_as_long_as_they_end() {
     let request = [("transactionalId", text("checkout"))];
     let refusal = [("errorCode", int(CONCURRENT_TRANSACTIONS))];

@@ -50,6 +50,7 @@ struct Unresolved {
     api: Option<ApiKey>,
     /// The lookup of a whole topic or of a coordinator has failed, so any use of it is a success.
     is_lookup: bool,
+    connection: u64,
     last_failure: Time,
 }
 
@@ -59,7 +60,7 @@ impl Errors {
         self.counts.rows().filter(|((_, code), errors)| !is_brief_step(*code, errors))
     }
 
-    pub(super) fn response(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>) {
+    pub(super) fn response<'p>(&mut self, request: Option<&Observation<'p>>, response: &Observation<'p>) {
         if let Some(request) = request
             && request.key == Some(ApiKey::STREAMS_GROUP_HEARTBEAT)
             && wants_membership(request)
@@ -74,10 +75,7 @@ impl Errors {
                 return;
             }
         }
-        if let Some(request) = request
-            && self.unresolved_count > 0
-            && response.is_decoded
-        {
+        if self.unresolved_count > 0 && response.is_decoded {
             self.resolve(request, response, &failed);
         }
     }
@@ -113,6 +111,7 @@ impl Errors {
                 count_row,
                 api: response.key,
                 is_lookup: is_lookup(response) && partition.is_none(),
+                connection: response.connection,
                 last_failure: response.time,
             };
             let previous_failure = self.remember(response.instance(), target, unresolved);
@@ -145,11 +144,17 @@ impl Errors {
     }
 
     /// Ends the earlier errors of all targets that have succeeded in this exchange.
-    fn resolve(&mut self, request: &Observation<'_>, response: &Observation<'_>, failed: &HashSet<Target>) {
+    fn resolve<'p>(&mut self, request: Option<&Observation<'p>>, response: &Observation<'p>, failed: &HashSet<Target>) {
         let Some(targets) = self.unresolved.get_mut(&response.instance()) else { return };
         for target in Target::all(request, response).filter(|target| !failed.contains(target)) {
             let Some(errors) = targets.get_mut(&target) else { continue };
-            for error in errors.extract_if(.., |error| error.is_resolved_by(response.key, target)) {
+            // Without its request, a response that names nothing may be for any client of the host.
+            let is_attributable = |error: &Unresolved| {
+                request.is_some() || target.name.is_some() || error.connection == response.connection
+            };
+            for error in
+                errors.extract_if(.., |error| is_attributable(error) && error.is_resolved_by(response.key, target))
+            {
                 let count = self.counts.at(error.count_row);
                 let end = response.time.min(error.last_failure + MAX_BACKOFF);
                 count.bursts.current.add_failing_period(error.last_failure, end);

@@ -25,12 +25,13 @@ pub(super) struct Target {
 impl Target {
     pub(super) const WHOLE_REQUEST: Self = Self { name: None, partition: None };
 
-    /// All targets of an exchange. Some may occur twice.
-    pub(super) fn all(request: &Observation<'_>, response: &Observation<'_>) -> impl Iterator<Item = Self> {
-        let names = NAME_FIELDS.into_iter().flat_map(move |field| request.rows_with(field));
+    /// All targets of an exchange, or those that a response names without its request. Some may occur twice.
+    pub(super) fn all<'p>(request: Option<&Observation<'p>>, response: &Observation<'p>) -> impl Iterator<Item = Self> {
+        let naming = request.unwrap_or(response);
+        let names = NAME_FIELDS.into_iter().flat_map(move |field| naming.rows_with(field));
         let names = names.map(|(_, fact)| Self { name: fact.name(), partition: None });
         // In a fetch session, only the response may name a partition.
-        names.chain(Self::partitions(request)).chain(Self::partitions(response)).chain([Self::WHOLE_REQUEST])
+        names.chain(Self::partitions(naming)).chain(Self::partitions(response)).chain([Self::WHOLE_REQUEST])
     }
 
     fn partitions(message: &Observation<'_>) -> impl Iterator<Item = Self> {
