@@ -430,6 +430,26 @@ impl Plan {
         }
     }
 
+    fn without_fields(name: &str, kind: SchemaKind) -> Self {
+        Self {
+            name: name.into(),
+            kind,
+            api_key: None,
+            version: 0,
+            flexible: false,
+            header_version: None,
+            structs: Vec::new(),
+            fields: Vec::new(),
+            elements: Vec::new(),
+            has_topic_ids: false,
+            has_records: false,
+            has_payloads: false,
+            has_secrets: false,
+            has_error_texts: false,
+            value_types: None,
+        }
+    }
+
     /// Resolves a schema for one of its versions.
     pub(super) fn build(schema: &Schema, version: i16, traits: &impl FieldTraits) -> Self {
         let flexible = schema.flexible.contains(version);
@@ -440,21 +460,11 @@ impl Plan {
             traits,
             ancestors: Vec::new(),
             plan: Self {
-                name: schema.name.clone(),
-                kind: schema.kind,
                 api_key: schema.api_key,
                 version,
                 flexible,
                 header_version: header_version(schema, version),
-                structs: Vec::new(),
-                fields: Vec::new(),
-                elements: Vec::new(),
-                has_topic_ids: false,
-                has_records: false,
-                has_payloads: false,
-                has_secrets: false,
-                has_error_texts: false,
-                value_types: None,
+                ..Self::without_fields(&schema.name, schema.kind)
             },
         };
         builder.structure(&schema.name, &schema.fields, &schema.name, 0);

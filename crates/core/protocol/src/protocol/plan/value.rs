@@ -272,23 +272,7 @@ const MAX_ABOUT: usize = 500;
 impl ValuePlanBuilder {
     /// Starts a plan that is named after its format.
     pub(crate) fn new(name: &str) -> Self {
-        let plan = Plan {
-            name: name.into(),
-            kind: SchemaKind::Data,
-            api_key: None,
-            version: 0,
-            flexible: false,
-            header_version: None,
-            structs: Vec::new(),
-            fields: Vec::new(),
-            elements: Vec::new(),
-            has_topic_ids: false,
-            has_records: false,
-            has_payloads: false,
-            has_secrets: false,
-            has_error_texts: false,
-            value_types: None,
-        };
+        let plan = Plan::without_fields(name, SchemaKind::Data);
         Self { plan, types: ValueTypes::default(), members: 0 }
     }
 
