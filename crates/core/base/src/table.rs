@@ -1,5 +1,7 @@
 //! Tables and wrapped text for terminals.
 
+use std::borrow::Cow;
+
 use textwrap::{Options, WordSplitter};
 
 use crate::width::start;
@@ -80,8 +82,12 @@ pub fn truncate(text: &str, width: usize) -> String {
 
 /// Wraps a text at spaces into lines of at most `width` columns, each indented by `indent` spaces.
 pub fn wrap(text: &str, width: usize, indent: usize) -> Vec<String> {
-    let (text, indent) = (text.split_whitespace().collect::<Vec<_>>().join(" "), " ".repeat(indent));
-    let options = Options::new(width).initial_indent(&indent).subsequent_indent(&indent);
-    let lines = textwrap::wrap(&text, options.break_words(false).word_splitter(WordSplitter::NoHyphenation));
-    lines.into_iter().filter(|line| !line.trim().is_empty()).map(Into::into).collect()
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let lines = break_lines(&text, width.saturating_sub(indent));
+    lines.iter().filter(|line| !line.is_empty()).map(|line| format!("{:indent$}{line}", "")).collect()
+}
+
+/// Breaks a text at spaces. A word that is longer than a line stays whole.
+pub fn break_lines(text: &str, width: usize) -> Vec<Cow<'_, str>> {
+    textwrap::wrap(text, Options::new(width).break_words(false).word_splitter(WordSplitter::NoHyphenation))
 }

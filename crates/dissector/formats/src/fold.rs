@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use crate::grouping::fold::{Folded, LineKind, Options, Reason, Section, Selector};
 use crate::grouping::{FieldColumns, fold};
+use kafkascope_base::table::break_lines;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, brief};
 use kafkascope_base::width::width;
@@ -203,9 +204,9 @@ impl Writer<'_, '_> {
     }
 
     fn paragraph(&mut self, text: &str) {
-        for part in wrap(text, self.options.width.unwrap_or(usize::MAX)) {
+        for part in break_lines(text, self.options.width.unwrap_or(usize::MAX)) {
             let mut line = self.line();
-            line.put(part, Ink::Plain);
+            line.put(&part, Ink::Plain);
             line.end();
         }
     }
@@ -229,37 +230,18 @@ impl Writer<'_, '_> {
         let room = window.saturating_sub(used);
         let is_beside = room >= MIN_SUMMARY || width(summary) <= room;
         let indent = if is_beside { used } else { INDENT };
-        let mut parts = wrap(summary, window.saturating_sub(indent)).into_iter();
+        let mut parts = break_lines(summary, window.saturating_sub(indent)).into_iter();
         let mut line = self.line();
         line.put(&columns, ink);
         if is_beside {
-            line.put(parts.next().unwrap_or_default(), summary_ink);
+            line.put(&parts.next().unwrap_or_default(), summary_ink);
         }
         line.end();
         for part in parts {
             let mut line = self.line();
             line.blanks(indent);
-            line.put(part, summary_ink);
+            line.put(&part, summary_ink);
             line.end();
         }
     }
-}
-
-/// Breaks a text at spaces. A word that is longer than a line stays whole.
-fn wrap(text: &str, columns: usize) -> Vec<&str> {
-    let mut lines = Vec::new();
-    let mut start = 0;
-    let mut end = 0;
-    let mut used = 0;
-    for word in text.split_inclusive(' ') {
-        if used > 0 && used + width(word.trim_end()) > columns {
-            lines.extend(text.get(start..end));
-            start = end;
-            used = 0;
-        }
-        end += word.len();
-        used += width(word);
-    }
-    lines.extend(text.get(start..));
-    lines
 }
