@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use super::EncodedMessage;
 use crate::dissect::{
-    Carrier, DecodeOptions, Fault, Gravity, Interest, Member, Part, Scope, Span, Value, Verdict, Visitor, dissect,
-    fit_request, fit_response, validate,
+    Carrier, DecodeOptions, Gravity, Member, Scope, Span, Value, Verdict, Visitor, dissect, fit_request, fit_response,
+    validate,
 };
 use crate::protocol::{ApiKey, Catalog, Meaning, Side};
 use crate::refusal::Refusals;

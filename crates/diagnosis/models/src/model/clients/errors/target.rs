@@ -26,7 +26,10 @@ impl Target {
     pub(super) const WHOLE_REQUEST: Self = Self { name: None, partition: None };
 
     /// All targets of an exchange, or those that a response names without its request. Some may occur twice.
-    pub(super) fn all<'p>(request: Option<&Observation<'p>>, response: &Observation<'p>) -> impl Iterator<Item = Self> {
+    pub(super) fn all<'o, 'p>(
+        request: Option<&'o Observation<'p>>,
+        response: &'o Observation<'p>,
+    ) -> impl Iterator<Item = Self> {
         let naming = request.unwrap_or(response);
         let names = NAME_FIELDS.into_iter().flat_map(move |field| naming.rows_with(field));
         let names = names.map(|(_, fact)| Self { name: fact.name(), partition: None });
