@@ -40,10 +40,12 @@ fn the_wrong_leader_is_reported_for_lookups_of_offsets() {
 }
 
 #[test]
-fn a_success_ends_an_error_even_if_only_responses_were_captured() {
+fn a_success_ends_an_error_even_if_its_request_is_missing() {
     for (after_retry, is_reported) in [(0, false), (CONCURRENT_TRANSACTIONS, true)] {
         let mut scenario = Scenario::new();
-        for (id, code) in (1..).zip([CONCURRENT_TRANSACTIONS, after_retry].repeat(10)) {
+        // This exchange shows the API of the later responses.
+        scenario.exchange(SHOP, ApiKey::PRODUCE, 9, &[("acks", int(1))], &[]);
+        for (id, code) in (2..).zip([CONCURRENT_TRANSACTIONS, after_retry].repeat(10)) {
             let response =
                 [("responses[0].name", text("orders")), ("responses[0].partitionResponses[0].errorCode", int(code))];
             scenario.response(SHOP, ApiKey::PRODUCE, 9, id, &response);
