@@ -12,7 +12,7 @@ use kafkascope_models::scene::StoryEvent;
 
 use super::facts::{COUNTED, Facts};
 use super::nodes;
-use crate::wording::{any_amount, joined, topic_count};
+use crate::wording::{any_amount, introduced, joined, topic_count};
 
 const MAX_CHANGES: usize = 2;
 const MAX_CHANGE_WIDTH: usize = 160;
@@ -29,10 +29,11 @@ pub(super) fn heading(facts: &Facts<'_>) -> Option<String> {
     ]);
     let extent = format!("{}{}", duration(facts), vantage_point(facts));
     if !facts.filtering().is_marked(COUNTED) {
-        return Some(format!("{extent}: {counts}"));
+        return Some(extent + &introduced(": ", &counts));
     }
     let messages = amount(models.coverage.selected.messages, "message");
-    Some(format!("{}; the filter selects {messages} of {counts}", facts.filtering().marked(&extent, COUNTED)))
+    let subjects = introduced(" of ", &counts);
+    Some(format!("{}; the filter selects {messages}{subjects}", facts.filtering().marked(&extent, COUNTED)))
 }
 
 /// All times in the text count from the first packet, so the heading does too, unless the user has chosen a period.

@@ -11,7 +11,7 @@ use kafkascope_pipeline::Summary;
 use super::baseline::Baseline;
 use super::only::Only;
 use crate::completeness::{Losses, ONLY_FORWARDED};
-use crate::wording::{Bound, any_amount, joined};
+use crate::wording::{Bound, any_amount, introduced, joined};
 
 /// What decides whether a capture passes `--fail-on`.
 #[derive(Debug, Clone, Copy)]
@@ -223,12 +223,12 @@ impl<'c, 'p> Results<'c, 'p> {
         let Some((first, last)) = examined.times else {
             return [vec![self.without_messages()], self.caveats()].concat();
         };
-        let subjects = self.subjects();
+        let subjects = introduced(" of ", &self.subjects());
         let messages = amount(examined.messages, "message");
         let verdict = self.verdict().map(|verdict| format!("; {verdict}")).unwrap_or_default();
         // The rules examine the other messages as well.
         let verb = if self.analysis.filtering().within_range { "The filter selects" } else { "Examined" };
-        let text = format!("{verb} {messages} of {subjects} in {}{verdict}", units::duration(last.since(first)));
+        let text = format!("{verb} {messages}{subjects} in {}{verdict}", units::duration(last.since(first)));
         [
             vec![text],
             Vec::from_iter(self.lack_of_progress().or_else(|| self.tested_work())),
