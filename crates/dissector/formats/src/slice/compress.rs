@@ -2,6 +2,8 @@
 //!
 //! Redacted data compresses better than the original. The difference is filled in ways that the formats provide for.
 
+mod lz4_block;
+
 use std::io::Write;
 
 use flate2::Compression;
@@ -122,8 +124,8 @@ fn literal_header(length: usize, size: usize, out: &mut Vec<u8>) -> Option<()> {
     Some(())
 }
 
-/// An LZ4 frame, filled with a skippable one. Smaller gaps are filled with a checksum, and by storing the end of the
-/// data without compression.
+/// An LZ4 frame, filled with a skippable one. Smaller gaps are filled with a checksum, and by compressing the last
+/// block less well.
 fn lz4(data: &[u8], size: usize) -> Option<Vec<u8>> {
     const BLOCK: usize = 64 << 10;
     const NOT_COMPRESSED: u32 = 1 << 31;
@@ -132,20 +134,18 @@ fn lz4(data: &[u8], size: usize) -> Option<Vec<u8>> {
     /// of the data.
     const HEADERS: [[u8; 7]; 2] =
         [[0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82], [0x04, 0x22, 0x4d, 0x18, 0x64, 0x40, 0xa7]];
-    const MAX_LITERALS: usize = 32;
-    let block = |bytes: &[u8], literals: usize, out: &mut Vec<u8>| {
-        let compressed = lz4_block(bytes, literals).filter(|compressed| compressed.len() < bytes.len());
-        let (stored, flag) = compressed.as_deref().map_or((bytes, NOT_COMPRESSED), |compressed| (compressed, 0));
+    let push_block = |bytes: &[u8], compressed: &[u8], out: &mut Vec<u8>| {
+        let (stored, flag) = if compressed.len() < bytes.len() { (compressed, 0) } else { (bytes, NOT_COMPRESSED) };
         out.extend((stored.len() as u32 | flag).to_le_bytes());
         out.extend_from_slice(stored);
     };
     let (first, last) = data.split_at_checked(data.len().saturating_sub(1) / BLOCK * BLOCK)?;
     let mut start = Vec::new();
-    first.chunks(BLOCK).for_each(|bytes| block(bytes, 0, &mut start));
-    (0..=MAX_LITERALS.min(last.len())).find_map(|literals| {
+    first.chunks(BLOCK).for_each(|bytes| push_block(bytes, &lz4_flex::block::compress(bytes), &mut start));
+    lz4_block::encodings(last).find_map(|compressed| {
         let mut blocks = start.clone();
         if !last.is_empty() {
-            block(last, literals, &mut blocks);
+            push_block(last, &compressed, &mut blocks);
         }
         HEADERS.into_iter().enumerate().find_map(|(checksums, header)| {
             let mut out = [&header, &*blocks, &[0; 4]].concat();
@@ -162,45 +162,6 @@ fn lz4(data: &[u8], size: usize) -> Option<Vec<u8>> {
             Some(out)
         })
     })
-}
-
-/// Compresses a block, except for some bytes at its end.
-fn lz4_block(data: &[u8], literals: usize) -> Option<Vec<u8>> {
-    let (head, tail) = data.split_at_checked(data.len().checked_sub(literals)?)?;
-    let mut block = lz4_flex::block::compress(head);
-    if literals == 0 {
-        return Some(block);
-    }
-    // The last sequence only has literals, to which the rest is added.
-    let (mut start, mut bytes) = (0, block.iter());
-    let length = |bits: u8, bytes: &mut std::slice::Iter<'_, u8>| {
-        let mut length = usize::from(bits);
-        let mut more = if bits == 15 { 255 } else { 0 };
-        while more == 255 {
-            more = *bytes.next()?;
-            length += usize::from(more);
-        }
-        Some(length)
-    };
-    let last = loop {
-        let token = *bytes.next()?;
-        let count = length(token >> 4, &mut bytes)?;
-        if count >= bytes.len() {
-            break bytes.as_slice();
-        }
-        bytes.nth(count + 1)?;
-        length(token & 15, &mut bytes)?;
-        start = block.len() - bytes.len();
-    };
-    let last = [last, tail].concat();
-    block.truncate(start);
-    block.push((last.len().min(15) << 4) as u8);
-    if let Some(more) = last.len().checked_sub(15) {
-        block.resize(block.len() + more / 255, 255);
-        block.push((more % 255) as u8);
-    }
-    block.extend(last);
-    Some(block)
 }
 
 /// A zstd frame (RFC 8878), filled with a skippable one. Smaller gaps are filled with empty blocks and a dictionary id
@@ -285,6 +246,24 @@ mod tests {
             let block = snappy_block(&data, data.len() + 2).unwrap();
             assert_eq!(block.len(), data.len() + 2);
             assert_eq!(snap::raw::Decoder::new().decompress_vec(&block).unwrap(), data);
+        }
+    }
+
+    /// Records end with numbers, in which the compressor finds short matches.
+    #[test]
+    fn fills_small_gaps_in_lz4_frames() {
+        let mut random = fastrand::Rng::with_seed(1);
+        for _ in 0..300 {
+            let mut data = data(200);
+            data.extend((0..random.usize(..40)).map(|_| random.choice([0, 0, 0xff, 7]).unwrap()));
+            // The header, the size of the block and the end mark.
+            let smallest = 7 + 4 + lz4_flex::block::compress(&data).len() + 4;
+            for size in smallest..smallest + 8 {
+                let mut inflated = Vec::new();
+                inflate(Codec(3), 2, &compress_to(Codec(3), &data, b"", size).unwrap(), 1 << 20, &mut inflated)
+                    .unwrap();
+                assert_eq!(inflated, data);
+            }
         }
     }
 
