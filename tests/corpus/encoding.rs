@@ -12,10 +12,10 @@ use kafkascope_protocol::dissect::{
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_render::json_import::message_from_json;
 use kafkascope_testing::report;
-use kafkascope_traffic::conversation::Message;
+use kafkascope_traffic::conversation::{Message, Options};
 use serde_json::Value as Json;
 
-use crate::indexing::{Input, build_index};
+use crate::indexing::{Input, index_with};
 
 /// Parsing the JSON of decompression bombs would take most of the time.
 const MAX_JSON: usize = 8 << 20;
@@ -40,7 +40,8 @@ enum Outcome {
 }
 
 pub(crate) fn check(path: &Path) {
-    let index = build_index(&CATALOG, &Input::Files(vec![path.to_owned()]));
+    let options = Options { show_secrets: true, ..Options::default() };
+    let index = index_with(&CATALOG, &Input::Files(vec![path.to_owned()]), options);
     let mut buffer = MessageBuffer::default();
     let mut problems = Vec::new();
     for number in 1..=index.len() {

@@ -145,8 +145,12 @@ impl<'p> MessageSink<'p> for Collector<'p> {
 }
 
 pub(crate) fn build_index<'p>(catalog: &'p Catalog, input: &Input) -> MessageIndex<'p> {
+    index_with(catalog, input, Options::default())
+}
+
+pub(crate) fn index_with<'p>(catalog: &'p Catalog, input: &Input, options: Options) -> MessageIndex<'p> {
     let index = MessageIndex::new(catalog);
-    let indexer = Indexer::new(&index, input.open(Reread::Yes), Options::default());
+    let indexer = Indexer::new(&index, input.open(Reread::Yes), options);
     indexer.with_keys(input.keys()).run(&AtomicBool::new(false));
     index
 }
@@ -169,7 +173,9 @@ pub(crate) fn compare(catalog: &Catalog, input: &Input) -> u64 {
         assert_eq!((entry.side, entry.size, entry.missing), (message.side(), message.size(), message.missing));
         let request = message.request.map(|exchange| exchange.request);
         assert_eq!((entry.inferred, entry.request), (message.inferred, request));
-        assert_eq!(entry.has_faults, text.contains("\"expected\":") && has_fault(&message), "{text}");
+        // An index verifies batches, but doesn't open them.
+        let is_faulty = has_fault(&message) || text.contains("\"_crcValid\":false");
+        assert_eq!(entry.has_faults, text.contains("\"expected\":") && is_faulty, "{text}");
         if let Some(request) = entry.request {
             assert_eq!(index.counterpart(number), Some(request));
             assert_eq!(index.counterpart(request), Some(number));

@@ -3,16 +3,18 @@
 use std::path::Path;
 
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_traffic::conversation::Options;
 use serde_json::Value;
 
-use super::indexing::{Input, build_index};
+use super::indexing::{Input, index_with};
 use super::saving::{save, to_json};
 
 /// Saves all messages of a capture and compares them with those in the new file.
 pub(crate) fn check(catalog: &Catalog, path: &Path) {
-    let original = build_index(catalog, &Input::Files(vec![path.to_owned()]));
+    let options = Options { show_secrets: true, ..Options::default() };
+    let original = index_with(catalog, &Input::Files(vec![path.to_owned()]), options.clone());
     let numbers: Vec<u64> = (1..=original.len()).collect();
-    let reread = build_index(catalog, &Input::Pipe(save(&original, numbers.iter().copied())));
+    let reread = index_with(catalog, &Input::Pipe(save(&original, numbers.iter().copied())), options);
     let mut expected = to_json(catalog, &original, &numbers);
     let mut found = to_json(catalog, &reread, &(1..=reread.len()).collect::<Vec<_>>());
     if expected != found && expected.iter().any(is_unmatched) {
