@@ -15,10 +15,10 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use self::history::{Action, CLUSTERS, History, Key, NAMES, Naming, Topic};
-use crate::{elements, json_lines, kafkascope};
+use crate::topic_laws::{Input, PARTIAL};
+use crate::{elements, json_lines};
 
 const HISTORIES: usize = 8;
-const PARTIAL: i32 = 3;
 
 type Property = fn(&History) -> bool;
 
@@ -76,12 +76,6 @@ struct Trial<'h> {
     /// `--topics` for each listing.
     options: Vec<String>,
     problems: Vec<String>,
-}
-
-#[derive(Clone, Copy)]
-enum Input {
-    File,
-    Pipe,
 }
 
 /// A record in a Produce request or a Fetch response.
@@ -294,16 +288,8 @@ impl<'h> Trial<'h> {
     }
 
     fn output(&self, arguments: &[&str], input: Input) -> Output {
-        let mut command = kafkascope(arguments);
-        command.arg("-q").args(&self.options).current_dir(&self.folder);
-        match input {
-            Input::File => command.arg("capture"),
-            Input::Pipe => command.arg("-").pipe_stdin(self.folder.path().join("capture")).unwrap(),
-        };
-        let output = command.output().unwrap();
-        let errors = String::from_utf8_lossy(&output.stderr);
-        assert!(matches!(output.status.code(), Some(0 | PARTIAL)), "{arguments:?}: {errors}");
-        output
+        let options = self.options.iter().map(String::as_str);
+        input.run(self.folder.path(), &arguments.iter().copied().chain(options).collect::<Vec<_>>(), "a history")
     }
 }
 

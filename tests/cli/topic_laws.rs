@@ -14,7 +14,7 @@ use crate::kafkascope;
 
 /// The laws are tried on this many topics of a capture: those with the most records.
 const BUSIEST: usize = 3;
-const PARTIAL: i32 = 3;
+pub(crate) const PARTIAL: i32 = 3;
 
 #[test]
 fn the_laws_hold_for_inferred_names() {
@@ -84,9 +84,25 @@ struct Capture {
 }
 
 #[derive(Clone, Copy)]
-enum Input {
+pub(crate) enum Input {
     File,
     Pipe,
+}
+
+impl Input {
+    /// Runs the program on the file `capture` in a folder.
+    pub(crate) fn run(self, folder: &Path, arguments: &[&str], title: &str) -> Output {
+        let mut command = kafkascope(arguments);
+        command.arg("-q").current_dir(folder);
+        match self {
+            Self::File => command.arg("capture"),
+            Self::Pipe => command.arg("-").pipe_stdin(folder.join("capture")).unwrap(),
+        };
+        let output = command.output().unwrap();
+        let errors = String::from_utf8_lossy(&output.stderr);
+        assert!(matches!(output.status.code(), Some(0 | PARTIAL)), "{title}, {arguments:?}: {errors}");
+        output
+    }
 }
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -167,16 +183,7 @@ impl Capture {
     }
 
     fn run(&self, arguments: &[&str], input: Input) -> Output {
-        let mut command = kafkascope(arguments);
-        command.arg("-q").current_dir(&self.folder);
-        match input {
-            Input::File => command.arg("capture"),
-            Input::Pipe => command.arg("-").pipe_stdin(self.folder.path().join("capture")).unwrap(),
-        };
-        let output = command.output().unwrap();
-        let errors = String::from_utf8_lossy(&output.stderr);
-        assert!(matches!(output.status.code(), Some(0 | PARTIAL)), "{}, {arguments:?}: {errors}", self.title);
-        output
+        input.run(self.folder.path(), arguments, &self.title)
     }
 }
 

@@ -2,8 +2,6 @@ mod connections;
 mod exchanges;
 mod midstream;
 
-use std::net::SocketAddr;
-
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Catalog;
 
@@ -84,15 +82,7 @@ struct TestConnection<'p> {
 
 impl<'p> TestConnection<'p> {
     fn new(catalog: &'p Catalog) -> Self {
-        let connection = Connection {
-            id: ConnectionId(1),
-            initiator: SocketAddr::from(([10, 0, 0, 1], 40_000)),
-            responder: SocketAddr::from(([10, 0, 0, 2], 9092)),
-            handshake: true,
-            opened: Time::default(),
-            round_trip: None,
-            tls: None,
-        };
+        let connection = Connection::example(1, 40_000, 9092);
         let mut conversations = MessageAssembler::new(catalog, Options::default(), Messages::default());
         conversations.open(&connection);
         Self { connection, conversations, packets: 0, sent: [0; 2] }
@@ -296,15 +286,7 @@ fn memory_is_bounded() {
     let head = [0, 0x10, 0, 0, 0, 0, 0, 3, 0, 0, 0, 9, 0, 1, b'c', 0xff, 0xff, 0, 1, 0, 0, 0, 9];
     let mut connections = Vec::new();
     for number in 1..=50 {
-        let connection = Connection {
-            id: ConnectionId(number),
-            initiator: SocketAddr::from(([10, 0, 0, 1], number as u16)),
-            responder: SocketAddr::from(([10, 0, 0, 2], 9092)),
-            handshake: true,
-            opened: Time::default(),
-            round_trip: None,
-            tls: None,
-        };
+        let connection = Connection::example(number, number as u16, 9092);
         conversations.open(&connection);
         let mut offset = 0;
         for bytes in [&request(1)[..], &head, &[0x55; 1000]] {
@@ -362,15 +344,7 @@ fn similar_protocols_are_not_kafka() {
     let mut conversations = MessageAssembler::new(&catalog, Options::default(), Messages::default());
     for number in 1..=600 {
         let port = 7000 + (number % 6) as u16;
-        let connection = Connection {
-            id: ConnectionId(number),
-            initiator: SocketAddr::from(([10, 0, 0, 1], 50_000)),
-            responder: SocketAddr::from(([10, 0, 0, 2], port)),
-            handshake: number % 2 == 0,
-            opened: Time::default(),
-            round_trip: None,
-            tls: None,
-        };
+        let connection = Connection { handshake: number % 2 == 0, ..Connection::example(number, 50_000, port) };
         conversations.open(&connection);
         let (mut offset, first) = (0, rng.i32(0..1000));
         for packet in 0..4 {

@@ -12,6 +12,21 @@ mod ends;
 mod overload;
 mod properties;
 
+impl Connection {
+    /// A connection from 10.0.0.1 to 10.0.0.2 whose handshake was captured.
+    pub(crate) fn example(id: u64, client_port: u16, broker_port: u16) -> Self {
+        Self {
+            id: ConnectionId(id),
+            initiator: SocketAddr::from(([10, 0, 0, 1], client_port)),
+            responder: SocketAddr::from(([10, 0, 0, 2], broker_port)),
+            handshake: true,
+            opened: Time::default(),
+            round_trip: None,
+            tls: None,
+        }
+    }
+}
+
 const CLIENT: &str = "10.0.0.1:50000";
 const BROKER: &str = "10.0.0.2:9092";
 

@@ -65,18 +65,18 @@ fn poll(scenario: &mut Scenario) {
     scenario.exchange(READER, ApiKey::FETCH, 11, &request, &[("responses", none())]);
 }
 
-fn commit(scenario: &mut Scenario, offset: i64) {
+pub(super) fn commit(scenario: &mut Scenario, link: Link, offset: i64) {
     let request = [
         ("groupId", text("billing")),
         ("topics[0].name", text("t")),
         ("topics[0].partitions[0].committedOffset", int(offset)),
     ];
-    scenario.exchange(COORDINATOR, ApiKey::OFFSET_COMMIT, 8, &request, &[]);
+    scenario.exchange(link, ApiKey::OFFSET_COMMIT, 8, &request, &[]);
 }
 
-fn look_up(scenario: &mut Scenario, offset: i64) {
+pub(super) fn look_up(scenario: &mut Scenario, link: Link, offset: i64) {
     let response = [("topics[0].name", text("t")), ("topics[0].partitions[0].committedOffset", int(offset))];
-    scenario.exchange(COORDINATOR, ApiKey::OFFSET_FETCH, 5, &[("groupId", text("billing"))], &response);
+    scenario.exchange(link, ApiKey::OFFSET_FETCH, 5, &[("groupId", text("billing"))], &response);
 }
 
 /// A request with `acks=1` and one record for each number, without idempotence.
@@ -127,11 +127,11 @@ fn commits_count_from_the_known_start() {
     for (lookup, from) in [(None, 100_i64), (Some(-1), 100), (Some(90), 90)] {
         let mut scenario = Scenario::new();
         if let Some(offset) = lookup {
-            look_up(&mut scenario, offset);
+            look_up(&mut scenario, COORDINATOR, offset);
         }
         for first in [100, 130] {
             fetch(&mut scenario, first..first + 30, first + 30);
-            commit(&mut scenario, first + 30);
+            commit(&mut scenario, COORDINATOR, first + 30);
         }
         assert_eq!(reader(&scenario, |reader| reader.committed_offsets), Some(160 - from.unsigned_abs()));
         assert_eq!(describe(&scenario, |description| description.clients[0].advance), 160 - from.unsigned_abs());
@@ -143,7 +143,7 @@ fn a_reader_that_commits_the_same_offset_has_not_advanced() {
     let mut scenario = Scenario::new();
     for first in [100, 130] {
         fetch(&mut scenario, first..first + 30, first + 30);
-        commit(&mut scenario, 100);
+        commit(&mut scenario, COORDINATOR, 100);
     }
     assert_eq!(
         reader(&scenario, |reader| (reader.committed_offsets, reader.lag)),
@@ -190,7 +190,7 @@ fn records_above_a_held_watermark_are_not_available() {
             } else {
                 fetch(&mut scenario, 10..10, 10);
             }
-            commit(&mut scenario, 10);
+            commit(&mut scenario, COORDINATOR, 10);
         }
         assert_eq!(
             reader(&scenario, |reader| (reader.held_at.map(Offset::get), reader.lag)),
@@ -348,7 +348,7 @@ fn partitions_that_were_seen_for_different_periods_are_not_compared() {
 fn a_partition_that_comes_to_a_broker_later_shows_no_beginning() {
     for (delay, expected) in [(100, Some(470)), (20_000, None)] {
         let mut scenario = Scenario::new();
-        look_up(&mut scenario, -1);
+        look_up(&mut scenario, COORDINATOR, -1);
         scenario.wait(delay);
         fetch(&mut scenario, 470..480, 480);
         assert_eq!(reader(&scenario, |reader| reader.began.map(|began| began.earlier_offsets)), expected);

@@ -7,6 +7,7 @@ use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes::OUT_OF_ORDER_SEQUENCE_NUMBER;
 
+use super::accounts::{commit, look_up};
 use super::{Link, Member, Scenario, int, produce, rejected, summaries, text};
 
 const FETCHER: Link = Link("billing-1", 1, 1);
@@ -30,20 +31,6 @@ fn fetch(scenario: &mut Scenario, link: Link, offsets: Range<i64>, end: i64) {
     scenario.exchange(link, ApiKey::FETCH, 11, &request, &response);
 }
 
-fn commit(scenario: &mut Scenario, offset: i64) {
-    let request = [
-        ("groupId", text("billing")),
-        ("topics[0].name", text("t")),
-        ("topics[0].partitions[0].committedOffset", int(offset)),
-    ];
-    scenario.exchange(COORDINATOR, ApiKey::OFFSET_COMMIT, 8, &request, &[]);
-}
-
-fn look_up(scenario: &mut Scenario, offset: i64) {
-    let response = [("topics[0].name", text("t")), ("topics[0].partitions[0].committedOffset", int(offset))];
-    scenario.exchange(COORDINATOR, ApiKey::OFFSET_FETCH, 5, &[("groupId", text("billing"))], &response);
-}
-
 /// A member fetches 10 records each second, and goes back after a rebalance. Returns the summary and its prominence.
 fn refetched(offset: i64, is_looked_up: bool) -> (String, bool) {
     let mut scenario = Scenario::new();
@@ -54,7 +41,7 @@ fn refetched(offset: i64, is_looked_up: bool) -> (String, bool) {
     }
     MEMBER.join(&mut scenario, 2, "range");
     if is_looked_up {
-        look_up(&mut scenario, offset);
+        look_up(&mut scenario, COORDINATOR, offset);
     }
     fetch(&mut scenario, FETCHER, offset..100, 100);
     let finding = scenario.findings().into_iter().find(|it| it.info.name == "refetched-records").unwrap();
@@ -104,7 +91,7 @@ fn a_record_after_a_checkpoint_makes_no_short_commit() {
             for first in (end - step..end).step_by(size.try_into().unwrap()) {
                 fetch(&mut scenario, FETCHER, first..first + size, first + size);
             }
-            commit(&mut scenario, end - 1);
+            commit(&mut scenario, COORDINATOR, end - 1);
             scenario.wait(1000);
         }
         assert_eq!(summaries(&scenario.findings(), "short-commits").len(), expected);
@@ -130,7 +117,7 @@ fn lag_that_grows_by_less_than_a_second_is_not_reported() {
     for round in 0..4 {
         let end = (round + 1) * 15_000;
         fetch(&mut scenario, FETCHER, end..end, end);
-        commit(&mut scenario, end - 100 * (round + 1));
+        commit(&mut scenario, COORDINATOR, end - 100 * (round + 1));
         scenario.wait(5000);
     }
     assert!(summaries(&scenario.findings(), "growing-lag").is_empty());

@@ -1,7 +1,5 @@
 //! Detection work must grow linearly with any input.
 
-use std::net::SocketAddr;
-
 use kafkascope_base::time::Time;
 use kafkascope_base::work;
 use kafkascope_protocol::dissect::VALUES_PER_BYTE;
@@ -9,7 +7,7 @@ use kafkascope_protocol::protocol::Catalog;
 
 use super::super::{Message, MessageAssembler, MessageSink, Options};
 use crate::stream::Direction::{self, Backward, Forward};
-use crate::stream::{Close, Connection, ConnectionId, Extent, Gap, GapCause, Origin, StreamSink};
+use crate::stream::{Close, Connection, Extent, Gap, GapCause, Origin, StreamSink};
 
 struct Ignore;
 
@@ -28,15 +26,7 @@ struct Attack<'p> {
 
 impl<'p> Attack<'p> {
     fn new(catalog: &'p Catalog, port: u16, handshake: bool) -> Self {
-        let connection = Connection {
-            id: ConnectionId(1),
-            initiator: SocketAddr::from(([10, 0, 0, 1], 40_000)),
-            responder: SocketAddr::from(([10, 0, 0, 2], port)),
-            handshake,
-            opened: Time::default(),
-            round_trip: None,
-            tls: None,
-        };
+        let connection = Connection { handshake, ..Connection::example(1, 40_000, port) };
         let mut conversations = MessageAssembler::new(catalog, Options::default(), Ignore);
         conversations.open(&connection);
         Self { conversations, connection, sent: [0; 2], received: 0 }

@@ -1,5 +1,3 @@
-use kafkascope_base::time::Time;
-
 use super::*;
 use crate::stream::Close;
 
@@ -30,15 +28,8 @@ impl StreamSink for Received {
 
 /// Sends the alternating data of client and server in segments of at most `length` bytes.
 fn receive(turns: &[&[u8]], length: usize) -> (Received, ProxyCounters) {
-    let connection = Connection {
-        id: ConnectionId(1),
-        initiator: SocketAddr::from(([10, 0, 0, 5], 40_000)),
-        responder: SocketAddr::from(([10, 0, 0, 2], 9092)),
-        handshake: true,
-        opened: Time::default(),
-        round_trip: None,
-        tls: None,
-    };
+    let connection =
+        Connection { initiator: SocketAddr::from(([10, 0, 0, 5], 40_000)), ..Connection::example(1, 0, 9092) };
     let mut streams = ProxyHandshakes::new(Received::default());
     streams.open(&connection);
     let mut sent = [0; 2];

@@ -11,13 +11,11 @@ mod limits;
 mod middle;
 mod recording;
 
-use std::net::SocketAddr;
-
 use kafkascope_base::time::Time;
 
 use super::*;
 use crate::capture::Location;
-use crate::stream::{Close, Connection, ConnectionId, Direction, End, Extent, Gap, GapCause, Origin, StreamSink};
+use crate::stream::{Close, Connection, Direction, End, Extent, Gap, GapCause, Origin, StreamSink};
 use recording::{Recording, Scenario};
 
 const DIRECTIONS: [Direction; 2] = [Direction::Forward, Direction::Backward];
@@ -75,15 +73,7 @@ impl StreamSink for Collector {
 }
 
 fn connection(id: u64) -> Connection {
-    Connection {
-        id: ConnectionId(id),
-        initiator: SocketAddr::from(([10, 0, 0, 1], 40_000)),
-        responder: SocketAddr::from(([10, 0, 0, 2], 9093)),
-        handshake: true,
-        opened: Time::default(),
-        round_trip: None,
-        tls: None,
-    }
+    Connection::example(id, 40_000, 9093)
 }
 
 /// A segment, or the number of bytes missing in its place.

@@ -4,7 +4,7 @@ use kafkascope_base::time::Time;
 
 use super::{Sent, Watch, Watcher};
 use crate::capture::{Location, Segment, Signals};
-use crate::stream::{Connection, ConnectionId, Direction, Origin};
+use crate::stream::{Connection, Direction, Origin};
 
 /// A client that sends, and a server that acknowledges. Sequence numbers wrap around after 1500 bytes.
 struct Pair {
@@ -79,16 +79,7 @@ impl Pair {
     }
 
     fn sent(&mut self) -> [Sent; 2] {
-        let address = "10.0.0.1:1".parse().unwrap();
-        let connection = Connection {
-            id: ConnectionId(1),
-            initiator: address,
-            responder: address,
-            handshake: false,
-            opened: Time::default(),
-            round_trip: None,
-            tls: None,
-        };
+        let connection = Connection { handshake: false, ..Connection::example(1, 40_000, 9092) };
         let transport = self.watch.as_mut().unwrap().report(&connection, true, None, self.time);
         [transport.client.sent, transport.server.sent]
     }
