@@ -16,7 +16,7 @@ struct Match {
     offset: [u8; 2],
 }
 
-/// The library's encoding, and then some that are a few bytes longer.
+/// The library's encoding, some that are a few bytes longer, and at last the data itself, for an uncompressed block.
 ///
 /// Each byte that a match loses becomes a literal. That mostly adds one byte, but two if the number of literals no longer
 /// fits its token. Then another match may give the size in between.
