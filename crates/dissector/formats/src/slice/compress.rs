@@ -267,6 +267,18 @@ mod tests {
         }
     }
 
+    /// Two masked messages of format 0, which Kafka's writer had compressed to a frame of 67 bytes.
+    #[test]
+    fn compresses_short_lz4_blocks_as_well_as_kafka() {
+        let data = kafkascope_testing::hex(
+            "00000000000061b6000000127cd101910000000000042a2a2a2affffffff\
+             000000000000620500000012a26a21720000000000042a2a2a2a00000000",
+        );
+        let mut inflated = Vec::new();
+        inflate(Codec(3), 2, &compress_to(Codec(3), &data, b"", 67).unwrap(), 1 << 20, &mut inflated).unwrap();
+        assert_eq!(inflated, data);
+    }
+
     #[test]
     fn compresses_to_the_exact_size() {
         for length in [1, 2, 3, 20, 300, 5000, 100_000] {

@@ -7,6 +7,8 @@ const MIN_MATCH: usize = 4;
 const MAX_IN_TOKEN: usize = 15;
 /// How many matches are shortened in turn, and by how many bytes at most.
 const MAX_TRIES: usize = 12;
+/// Longer data isn't searched for its longest matches, which takes quadratic time.
+const MAX_SEARCHED: usize = 1 << 10;
 
 /// Bytes that repeat earlier ones. All others are literals.
 #[derive(Clone, Copy)]
@@ -16,14 +18,24 @@ struct Match {
     offset: [u8; 2],
 }
 
-/// The library's encoding, some that are a few bytes longer, and at last the data itself, for an uncompressed block.
-///
-/// Each byte that a match loses becomes a literal. That mostly adds one byte, but two if the number of literals no longer
-/// fits its token. Then another match may give the size in between.
+/// The library's encoding, some that are a few bytes longer or shorter, and at last the data itself, for an uncompressed
+/// block.
 pub(super) fn encodings(data: &[u8]) -> impl Iterator<Item = Vec<u8>> {
     let compressed = lz4_flex::block::compress(data);
-    let matches = matches_in(&compressed);
-    let longer = (1..=matches.len()).rev().take(MAX_TRIES).flat_map(move |end| {
+    let of_library = matches_in(&compressed);
+    // Masking saves little in a short block, and the sender's library may have found better matches than ours.
+    let searched = iter::once_with(|| longest_matches(data));
+    let others = iter::once(of_library).chain(searched).flat_map(|matches| {
+        let whole = encode(data, matches.iter());
+        whole.into_iter().chain(with_shorter_matches(data, matches))
+    });
+    iter::once(compressed).chain(others).chain(iter::once_with(|| data.to_vec()))
+}
+
+/// Each byte that a match loses becomes a literal. That mostly adds one byte, but two if the number of literals no longer
+/// fits its token. Then another match may give the size in between.
+fn with_shorter_matches(data: &[u8], matches: Vec<Match>) -> impl Iterator<Item = Vec<u8>> {
+    (1..=matches.len()).rev().take(MAX_TRIES).flat_map(move |end| {
         let mut shortened = matches.clone();
         let later = shortened.split_off(end);
         let shorten = move || {
@@ -34,8 +46,29 @@ pub(super) fn encodings(data: &[u8]) -> impl Iterator<Item = Vec<u8>> {
             encode(data, shortened.iter().chain(&later))
         };
         iter::from_fn(shorten).take(MAX_TRIES)
-    });
-    iter::once(compressed).chain(longer).chain(iter::once_with(|| data.to_vec()))
+    })
+}
+
+fn longest_matches(data: &[u8]) -> Vec<Match> {
+    /// The format wants the last match to start, and to end, so many bytes before the end of the block.
+    const AFTER_START: usize = 12;
+    const AFTER_END: usize = 5;
+
+    let mut matches = Vec::new();
+    let mut start = 0;
+    while start + AFTER_START <= data.len() && data.len() <= MAX_SEARCHED {
+        let wanted = data.get(start..data.len() - AFTER_END).unwrap_or_default();
+        let at_offset = |offset: usize| {
+            let earlier = data.iter().skip(start - offset);
+            let length = earlier.zip(wanted).take_while(|(one, other)| one == other).count();
+            Match { start, length, offset: (offset as u16).to_le_bytes() }
+        };
+        let longest = (1..=start).map(at_offset).max_by_key(|found| found.length);
+        let longest = longest.filter(|found| found.length >= MIN_MATCH);
+        start += longest.map_or(1, |found| found.length);
+        matches.extend(longest);
+    }
+    matches
 }
 
 fn matches_in(mut block: &[u8]) -> Vec<Match> {
