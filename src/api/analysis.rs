@@ -20,7 +20,7 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::thread::available_parallelism;
 
-use kafkascope_pipeline::{CaptureInput, Input, Renderer, Unit};
+use kafkascope_pipeline::{CaptureInput, Input, Renderer, Rows, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, MessageLayout};
 use kafkascope_protocol::protocol::Plan;
 use kafkascope_protocol::select::TopicIdReader;
@@ -208,6 +208,7 @@ impl<'p> Renderer<'p> for MessageCopier<'p> {
     fn message(
         &mut self,
         message: &conversation::Message<'_, 'p>,
+        _: Rows<'_>,
         part: &mut Self::Part,
         _: &mut dyn FnMut(&mut Self::Part),
     ) -> FaultSummary {

@@ -154,21 +154,14 @@ impl<'p> Renderer<'p> for Matches<'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
-        numbers: &mut Vec<u64>,
-        _: &mut dyn FnMut(&mut Vec<u64>),
-    ) -> FaultSummary {
-        numbers.push(message.index);
-        FaultSummary::default()
-    }
-
-    fn rows(
-        &mut self,
-        message: &Message<'_, 'p>,
         rows: Rows<'_>,
         numbers: &mut Vec<u64>,
         _: &mut dyn FnMut(&mut Vec<u64>),
     ) -> FaultSummary {
-        let Some(decoding) = self.records else { return FaultSummary::default() };
+        let Some(decoding) = self.records else {
+            numbers.push(message.index);
+            return FaultSummary::default();
+        };
         let mut has_match = false;
         records::read(message, (decoding, Decoding::Wanted), (rows.filter, rows.history), &mut |found| {
             has_match |= matches!(found, Found::Record(..));
@@ -252,6 +245,7 @@ impl<'p> Renderer<'p> for Links<'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
+        _: Rows<'_>,
         items: &mut Self::Part,
         _: &mut dyn FnMut(&mut Self::Part),
     ) -> FaultSummary {

@@ -11,7 +11,7 @@ use std::thread;
 use std::time::Duration;
 
 use fastrand::Rng;
-use kafkascope_pipeline::{Budget, CaptureInput, Input, LARGE, Part, Renderer, Report};
+use kafkascope_pipeline::{Budget, CaptureInput, Input, LARGE, Part, Renderer, Report, Rows};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, TopicNames};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::filter::{Filter, Matcher};
@@ -96,6 +96,7 @@ impl<'p> Renderer<'p> for Trial {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
+        _: Rows<'_>,
         part: &mut Numbers,
         _: &mut dyn FnMut(&mut Numbers),
     ) -> FaultSummary {

@@ -131,15 +131,6 @@ impl<'p> Renderer<'p> for RecordReader<'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
-        part: &mut Self::Part,
-        flush: &mut dyn FnMut(&mut Self::Part),
-    ) -> FaultSummary {
-        self.rows(message, Rows::default(), part, flush)
-    }
-
-    fn rows(
-        &mut self,
-        message: &Message<'_, 'p>,
         rows: Rows<'_>,
         part: &mut Self::Part,
         flush: &mut dyn FnMut(&mut Self::Part),

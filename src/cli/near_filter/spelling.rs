@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use kafkascope_base::time::Time;
 use kafkascope_formats::grouping::{FieldColumns, FieldReader};
-use kafkascope_pipeline::{self as pipeline, Part, Renderer, Report};
+use kafkascope_pipeline::{self as pipeline, Part, Renderer, Report, Rows};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
@@ -117,6 +117,7 @@ impl<'p> Renderer<'p> for NameReader<'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
+        _: Rows<'_>,
         values: &mut Values,
         _: &mut dyn FnMut(&mut Values),
     ) -> FaultSummary {

@@ -128,6 +128,7 @@ impl<'p> Report<'p> for Analysis<'p> {
             needs: self.needs,
             filter: self.filter.clone(),
             matches: self.matches.clone(),
+            has_models: self.unit() != Unit::Messages,
             has_statistics: self.has_statistics,
             interval: self.statistics.intervals.resolution(),
         }

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, TopicInferrer};
+use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Rows, TopicInferrer};
 use kafkascope_protocol::dissect::{FaultSummary, Inference, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::conversation::{Event, Message};
@@ -64,6 +64,7 @@ impl<'p> Renderer<'p> for InferenceRenderer<'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
+        _: Rows<'_>,
         part: &mut Observations<'p>,
         _: &mut dyn FnMut(&mut Observations<'p>),
     ) -> FaultSummary {
@@ -102,7 +103,7 @@ pub fn for_stream<'p>(catalog: &'p Catalog) -> Box<dyn TopicInferrer<'p> + 'p> {
 
 impl<'p> TopicInferrer<'p> for StreamInferrer<'p> {
     fn message(&mut self, message: &Message<'_, 'p>) {
-        self.renderer.message(message, &mut self.part, &mut |_| {});
+        self.renderer.message(message, Rows::of_match(), &mut self.part, &mut |_| {});
         self.report.follower.merge(&mut self.part, &mut ());
     }
 

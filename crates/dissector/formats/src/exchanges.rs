@@ -321,15 +321,6 @@ impl<'p> Renderer<'p> for ExchangeRenderer<'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
-        part: &mut Events,
-        flush: &mut dyn FnMut(&mut Events),
-    ) -> FaultSummary {
-        self.rows(message, Rows::default(), part, flush)
-    }
-
-    fn rows(
-        &mut self,
-        message: &Message<'_, 'p>,
         rows: Rows<'_>,
         part: &mut Events,
         _: &mut dyn FnMut(&mut Events),

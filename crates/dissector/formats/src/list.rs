@@ -11,7 +11,7 @@ use arrayvec::ArrayString;
 use kafkascope_base::text::escaped;
 use kafkascope_base::time::Time;
 use kafkascope_base::width::{start, width};
-use kafkascope_pipeline::{self as pipeline, Part, Renderer, Report};
+use kafkascope_pipeline::{self as pipeline, Part, Renderer, Report, Rows};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::Matcher;
@@ -391,7 +391,13 @@ impl<'p> Renderer<'p> for ListRenderer<'p> {
 
     const SEARCHES_REPAIRS: bool = true;
 
-    fn message(&mut self, message: &Message<'_, 'p>, part: &mut Lines, _: &mut dyn FnMut(&mut Lines)) -> FaultSummary {
+    fn message(
+        &mut self,
+        message: &Message<'_, 'p>,
+        _: Rows<'_>,
+        part: &mut Lines,
+        _: &mut dyn FnMut(&mut Lines),
+    ) -> FaultSummary {
         if part.used == part.rows.len() {
             part.rows.push(Row::default());
         }

@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 
 use kafkascope_base::units;
-use kafkascope_pipeline::Renderer;
+use kafkascope_pipeline::{Renderer, Rows};
 use kafkascope_protocol::dissect::{ClientId, DecodeOptions, Fault, FaultSummary, MessageLayout, Withheld, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::repair::Repairer;
@@ -40,6 +40,7 @@ impl<'p> Renderer<'p> for NdjsonWriter<'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
+        _: Rows<'_>,
         part: &mut Vec<u8>,
         flush: &mut dyn FnMut(&mut Vec<u8>),
     ) -> FaultSummary {
@@ -76,7 +77,7 @@ impl<'p> NdjsonWriter<'p> {
 
     /// Appends a message as a line.
     pub fn message(&mut self, out: &mut Vec<u8>, message: &Message<'_, 'p>) -> FaultSummary {
-        Renderer::message(self, message, out, &mut |_| ())
+        Renderer::message(self, message, Rows::of_match(), out, &mut |_| ())
     }
 
     /// Like [`Self::message`], with the offsets that the history has for produced records.

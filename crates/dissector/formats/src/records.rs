@@ -174,15 +174,6 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
-        part: &mut Lines,
-        flush: &mut dyn FnMut(&mut Lines),
-    ) -> FaultSummary {
-        self.rows(message, Rows::default(), part, flush)
-    }
-
-    fn rows(
-        &mut self,
-        message: &Message<'_, 'p>,
         rows: Rows<'_>,
         part: &mut Lines,
         flush: &mut dyn FnMut(&mut Lines),

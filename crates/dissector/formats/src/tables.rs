@@ -222,15 +222,6 @@ impl<'p> Renderer<'p> for TableRenderer<'_, 'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
-        part: &mut Rows,
-        flush: &mut dyn FnMut(&mut Rows),
-    ) -> FaultSummary {
-        self.rows(message, pipeline::Rows { is_match: true, ..pipeline::Rows::default() }, part, flush)
-    }
-
-    fn rows(
-        &mut self,
-        message: &Message<'_, 'p>,
         rows: pipeline::Rows<'_>,
         part: &mut Rows,
         flush: &mut dyn FnMut(&mut Rows),

@@ -4,7 +4,7 @@ use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
 
-use kafkascope_pipeline::Renderer;
+use kafkascope_pipeline::{Renderer, Rows};
 use kafkascope_protocol::dissect::{
     DecodeOptions, DecodedValue, FaultSummary, FieldShape, Node, NodeKind, Part, Scope, TreeMemory, Value, uuid_text,
 };
@@ -42,6 +42,7 @@ impl<'p> Renderer<'p> for TreeJsonWriter<'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
+        _: Rows<'_>,
         part: &mut Vec<u8>,
         flush: &mut dyn FnMut(&mut Vec<u8>),
     ) -> FaultSummary {

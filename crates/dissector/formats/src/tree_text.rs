@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use kafkascope_base::text::escaped;
 use kafkascope_base::units::{exact_milliseconds, integer, write_endpoint};
-use kafkascope_pipeline::{Input, Renderer, Summary};
+use kafkascope_pipeline::{Input, Renderer, Rows, Summary};
 use kafkascope_protocol::dissect::{FaultSummary, Marks, TreeMemory, fits_exactly};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::repair::{Repairer, misplaced_token};
@@ -75,6 +75,7 @@ impl<'p> Renderer<'p> for TreeRenderer<'_, 'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
+        _: Rows<'_>,
         part: &mut Vec<u8>,
         flush: &mut dyn FnMut(&mut Vec<u8>),
     ) -> FaultSummary {

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use kafkascope_base::text::one_line;
-use kafkascope_pipeline::{Renderer, Report};
+use kafkascope_pipeline::{Renderer, Report, Rows};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::exchange::{ExchangeFilter, Exchanges, Half, Link, LinkReader, Outcome};
@@ -247,6 +247,7 @@ impl<'p> Renderer<'p> for FilterRenderer<'_, 'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
+        _: Rows<'_>,
         part: &mut Vec<Link>,
         _: &mut dyn FnMut(&mut Vec<Link>),
     ) -> FaultSummary {

@@ -151,15 +151,6 @@ impl<'p> Renderer<'p> for RunFinder<'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
-        part: &mut Vec<Run>,
-        flush: &mut dyn FnMut(&mut Vec<Run>),
-    ) -> FaultSummary {
-        self.rows(message, Rows::default(), part, flush)
-    }
-
-    fn rows(
-        &mut self,
-        message: &Message<'_, 'p>,
         rows: Rows<'_>,
         part: &mut Vec<Run>,
         flush: &mut dyn FnMut(&mut Vec<Run>),

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use kafkascope_pipeline::pool::{Feeder, Pool};
-use kafkascope_pipeline::{Renderer, Report};
+use kafkascope_pipeline::{Renderer, Report, Rows};
 
 use super::{MessageBuffer, MessageIndex};
 
@@ -41,7 +41,7 @@ pub fn scan<'p, R: Report<'p>>(
             let (mut part, mut progress) = (Default::default(), Progress::default());
             for number in batch.drain(..).take_while(|_| !is_over()) {
                 match index.message(number, &mut buffer) {
-                    Ok(message) => _ = renderer.message(&message, &mut part, &mut |_| {}),
+                    Ok(message) => _ = renderer.message(&message, Rows::of_match(), &mut part, &mut |_| {}),
                     Err(_) if number <= index.forgotten().messages => {}
                     Err(_) => progress.unreadable += 1,
                 }

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::atomic::AtomicBool;
 
 use kafkascope_base::time::Time;
-use kafkascope_pipeline::{Renderer, Report, run_fed};
+use kafkascope_pipeline::{Renderer, Report, Rows, run_fed};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, MessageLayout, Visitor, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_query::exchange::Outcome;
@@ -308,6 +308,7 @@ fn fed_responses_inherit_conditions_from_their_requests() {
         fn message(
             &mut self,
             message: &Message<'_, 'p>,
+            _: Rows<'_>,
             part: &mut Vec<u8>,
             _: &mut dyn FnMut(&mut Vec<u8>),
         ) -> FaultSummary {

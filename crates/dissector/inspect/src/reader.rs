@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use kafkascope_formats::format::FormatOptions;
-use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Summary};
+use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Rows, Summary};
 use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
 use kafkascope_query::summary::Summarizer;
 use kafkascope_traffic::capture::Names;
@@ -88,6 +88,7 @@ impl<'p> Renderer<'p> for Copier<'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
+        _: Rows<'_>,
         part: &mut Messages<'p>,
         _: &mut dyn FnMut(&mut Messages<'p>),
     ) -> FaultSummary {

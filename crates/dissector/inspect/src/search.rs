@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use kafkascope_index::MessageIndex;
 use kafkascope_index::scan::scan;
-use kafkascope_pipeline::{Part, Renderer, Report};
+use kafkascope_pipeline::{Part, Renderer, Report, Rows};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_traffic::conversation::Message;
 
@@ -174,6 +174,7 @@ impl<'p> Renderer<'p> for Searcher<'_, 'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
+        _: Rows<'_>,
         part: &mut Matches,
         _: &mut dyn FnMut(&mut Matches),
     ) -> FaultSummary {

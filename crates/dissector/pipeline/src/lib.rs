@@ -167,6 +167,14 @@ pub struct Rows<'r> {
     pub history: Option<&'r History>,
 }
 
+impl Rows<'_> {
+    /// All that is known if a report consists of [`Unit::Messages`].
+    #[inline]
+    pub fn of_match() -> Self {
+        Self { is_match: true, ..Self::default() }
+    }
+}
+
 /// Renders messages on one thread.
 pub trait Renderer<'p>: Send {
     /// Rendered messages: text, rows or counts.
@@ -185,21 +193,10 @@ pub trait Renderer<'p>: Send {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
-        part: &mut Self::Part,
-        flush: &mut dyn FnMut(&mut Self::Part),
-    ) -> FaultSummary;
-
-    /// Called instead of [`Renderer::message`] unless the report consists of [`Unit::Messages`].
-    fn rows(
-        &mut self,
-        message: &Message<'_, 'p>,
         rows: Rows<'_>,
         part: &mut Self::Part,
         flush: &mut dyn FnMut(&mut Self::Part),
-    ) -> FaultSummary {
-        let _ = rows;
-        self.message(message, part, flush)
-    }
+    ) -> FaultSummary;
 
     /// Renders what happened between messages. Filters and selections don't apply. A request without a response was
     /// passed to [`Renderer::message`] before if it was selected, maybe on another thread.

@@ -136,10 +136,10 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
     ) -> FaultSummary {
         let Some(filter) = &mut self.filter else {
             if self.unit == Unit::Messages {
-                return self.renderer.message(message, part, flush);
+                return self.renderer.message(message, Rows::of_match(), part, flush);
             }
             let rows = Rows { is_match: !known.is_left_out, history, ..Rows::default() };
-            return self.renderer.rows(message, rows, part, flush);
+            return self.renderer.message(message, rows, part, flush);
         };
         let mut verdict = Verdict::default();
         if known.may_be_noted {
@@ -152,9 +152,9 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
                 }
                 let is_match = verdict.is_match;
                 match self.unit {
-                    Unit::Messages if is_match => self.renderer.message(message, part, flush),
+                    Unit::Messages if is_match => self.renderer.message(message, Rows::of_match(), part, flush),
                     Unit::Messages => FaultSummary::default(),
-                    _ => self.renderer.rows(message, Rows { is_match, history, ..Rows::default() }, part, flush),
+                    _ => self.renderer.message(message, Rows { is_match, history, ..Rows::default() }, part, flush),
                 }
             }
             _ if known.is_left_out => FaultSummary::default(),
@@ -171,7 +171,7 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
                 let filter = RowFilter::new(filter.filter(), bits, message, conditions);
                 let filter = filter.with_partitions(partitions.as_ref()).reporting_to(&in_rows);
                 let faults =
-                    self.renderer.rows(message, Rows { is_match: verdict.is_match, filter, history }, part, flush);
+                    self.renderer.message(message, Rows { is_match: verdict.is_match, filter, history }, part, flush);
                 verdict.unsearched = verdict.unsearched.or(in_rows.get());
                 faults
             }

@@ -22,7 +22,7 @@ use kafkascope_models::analysis::Analysis;
 use kafkascope_models::observation::EventType;
 use kafkascope_pages::html::messages::Section;
 use kafkascope_pages::html::{Contents, Focus, MAX_DISSECTIONS, page, render, table};
-use kafkascope_pipeline::{self as pipeline, Part, Renderer, Report};
+use kafkascope_pipeline::{self as pipeline, Part, Renderer, Report, Rows};
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_query::summary::Summarizer;
 use kafkascope_traffic::conversation::Message;
@@ -360,7 +360,13 @@ impl<'p> Renderer<'p> for CitedRenderer<'_, 'p> {
 
     const BUILDS_TREES: bool = true;
 
-    fn message(&mut self, message: &Message<'_, 'p>, part: &mut Cited, _: &mut dyn FnMut(&mut Cited)) -> FaultSummary {
+    fn message(
+        &mut self,
+        message: &Message<'_, 'p>,
+        _: Rows<'_>,
+        part: &mut Cited,
+        _: &mut dyn FnMut(&mut Cited),
+    ) -> FaultSummary {
         let notes = self.summarizer.summarize(message).notes;
         let ((), faults) = with_formatter(message, self.options, |formatter| {
             for citation in self.citations.get(&message.index).into_iter().flatten() {

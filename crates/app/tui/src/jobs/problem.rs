@@ -8,7 +8,7 @@ use std::iter::successors;
 
 use kafkascope_index::scan::scan;
 use kafkascope_index::{MessageIndex, Step};
-use kafkascope_pipeline::{Part, Renderer, Report};
+use kafkascope_pipeline::{Part, Renderer, Report, Rows};
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::summary::Summarizer;
@@ -85,6 +85,7 @@ impl<'p> Renderer<'p> for MarkFinder<'_, 'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
+        _: Rows<'_>,
         part: &mut FirstMarked,
         _: &mut dyn FnMut(&mut FirstMarked),
     ) -> FaultSummary {

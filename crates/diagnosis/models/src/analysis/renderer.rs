@@ -33,6 +33,7 @@ pub struct AnalysisRenderer<'p> {
     pub(super) needs: Needs,
     pub(super) filter: Option<Arc<Filter>>,
     pub(super) matches: Option<Arc<[u64]>>,
+    pub(super) has_models: bool,
     pub(super) has_statistics: bool,
     /// Length of intervals in nanoseconds.
     pub(super) interval: Option<i64>,
@@ -46,23 +47,16 @@ impl<'p> Renderer<'p> for AnalysisRenderer<'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
-        part: &mut AnalysisPart<'p>,
-        _: &mut dyn FnMut(&mut AnalysisPart<'p>),
-    ) -> FaultSummary {
-        let observation = self.observer.read(message, &mut part.observations);
-        let faults = self.count(message, &observation, part);
-        part.observations.discard(observation);
-        faults
-    }
-
-    fn rows(
-        &mut self,
-        message: &Message<'_, 'p>,
         rows: Rows<'_>,
         part: &mut AnalysisPart<'p>,
         _: &mut dyn FnMut(&mut AnalysisPart<'p>),
     ) -> FaultSummary {
         let mut observation = self.observer.read(message, &mut part.observations);
+        if !self.has_models {
+            let faults = self.count(message, &observation, part);
+            part.observations.discard(observation);
+            return faults;
+        }
         let is_listed = self.matches.as_ref().is_none_or(|matches| matches.binary_search(&message.index).is_ok());
         let mut rows = Rows { is_match: rows.is_match && is_listed, ..rows };
         observation.is_match = rows.is_match;

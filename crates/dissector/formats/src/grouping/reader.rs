@@ -51,11 +51,7 @@ impl<'p> Renderer<'p> for GroupingRenderer<'_, 'p> {
 
     const SEARCHES_REPAIRS: bool = true;
 
-    fn message(&mut self, message: &Message<'_, 'p>, part: &mut GroupingPart, flush: Flush<'_>) -> FaultSummary {
-        self.rows(message, Rows { is_match: true, ..Rows::default() }, part, flush)
-    }
-
-    fn rows(
+    fn message(
         &mut self,
         message: &Message<'_, 'p>,
         rows: Rows<'_>,

@@ -191,15 +191,6 @@ impl<'p> Renderer<'p> for FieldsRenderer<'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
-        part: &mut Lines,
-        flush: &mut dyn FnMut(&mut Lines),
-    ) -> FaultSummary {
-        self.rows(message, Rows { is_match: true, ..Rows::default() }, part, flush)
-    }
-
-    fn rows(
-        &mut self,
-        message: &Message<'_, 'p>,
         Rows { is_match: is_listed, .. }: Rows<'_>,
         part: &mut Lines,
         _: &mut dyn FnMut(&mut Lines),

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 
 use kafkascope_index::MessageIndex;
-use kafkascope_pipeline::{self as pipeline, CaptureInput, Input, Part, Renderer, Report};
+use kafkascope_pipeline::{self as pipeline, CaptureInput, Input, Part, Renderer, Report, Rows};
 use kafkascope_protocol::dissect::{FaultSummary, MASK, SecretSet};
 use kafkascope_traffic::capture::{Captures, Damage, Reread};
 use kafkascope_traffic::conversation::Message;
@@ -124,6 +124,7 @@ impl<'p> Renderer<'p> for Checker<'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
+        _: Rows<'_>,
         part: &mut Checked,
         _: &mut dyn FnMut(&mut Checked),
     ) -> FaultSummary {

@@ -8,7 +8,7 @@ use askama::Template;
 use kafkascope_base::units::counted;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::tree_text::{heading, with_formatter};
-use kafkascope_pipeline::{self as pipeline, Input, LARGE, Part, Renderer, Report, Summary};
+use kafkascope_pipeline::{self as pipeline, Input, LARGE, Part, Renderer, Report, Rows, Summary};
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_query::summary::Summarizer;
@@ -217,6 +217,7 @@ impl<'p> Renderer<'p> for SectionRenderer<'_, 'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
+        _: Rows<'_>,
         part: &mut Sections,
         flush: &mut dyn FnMut(&mut Sections),
     ) -> FaultSummary {

@@ -80,15 +80,6 @@ impl<'p> Renderer<'p> for Renderers<'_, 'p> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
-        parts: &mut Parts<'p>,
-        flush: &mut dyn FnMut(&mut Parts<'p>),
-    ) -> FaultSummary {
-        self.rows(message, Rows { is_match: true, ..Rows::default() }, parts, flush)
-    }
-
-    fn rows(
-        &mut self,
-        message: &Message<'_, 'p>,
         rows: Rows<'_>,
         parts: &mut Parts<'p>,
         flush: &mut dyn FnMut(&mut Parts<'p>),
@@ -100,9 +91,9 @@ impl<'p> Renderer<'p> for Renderers<'_, 'p> {
             *grouping = both.grouping;
             *analysis = both.analysis;
         };
-        let of_grouping = self.grouping.rows(message, rows, grouping, &mut flush_both);
+        let of_grouping = self.grouping.message(message, rows, grouping, &mut flush_both);
         // The models keep little of a message, so they never flush within one.
-        let of_models = self.analysis.rows(message, rows, analysis, &mut |_| ());
+        let of_models = self.analysis.message(message, rows, analysis, &mut |_| ());
         FaultSummary {
             faulty: of_grouping.faulty || of_models.faulty,
             limited: of_grouping.limited || of_models.limited,

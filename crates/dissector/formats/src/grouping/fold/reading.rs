@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use kafkascope_base::time::Time;
 use kafkascope_base::width;
-use kafkascope_pipeline::{Part, Renderer};
+use kafkascope_pipeline::{Part, Renderer, Rows};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, leading_ints};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::exchange::{Half, LinkReader};
@@ -145,7 +145,13 @@ impl<'p> Renderer<'p> for Reader<'_, 'p> {
 
     const SEARCHES_REPAIRS: bool = true;
 
-    fn message(&mut self, message: &Message<'_, 'p>, part: &mut Items, _: &mut dyn FnMut(&mut Items)) -> FaultSummary {
+    fn message(
+        &mut self,
+        message: &Message<'_, 'p>,
+        _: Rows<'_>,
+        part: &mut Items,
+        _: &mut dyn FnMut(&mut Items),
+    ) -> FaultSummary {
         let mut outline = self.outline(message);
         let faults = FaultSummary { faulty: outline.is_faulty && self.counts_faults, limited: false };
         let client_id = message.client_id().map(|id| id.name(self.decoding.show_secrets)).unwrap_or_default();
