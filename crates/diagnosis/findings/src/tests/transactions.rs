@@ -59,7 +59,12 @@ fn ends_with_a_successor_only_if_that_has_to_wait() {
     for (error, expected) in [(CONCURRENT_TRANSACTIONS, Measured::exact(35)), (0, Measured::at_most(35))] {
         let register = |scenario: &mut Scenario| {
             let request = [("transactionalId", text("transfer"))];
-            scenario.exchange(Link("next", 3, 1), ApiKey::INIT_PRODUCER_ID, 2, &request, &[("errorCode", int(error))]);
+            let id = scenario.request(Link("next", 3, 1), ApiKey::INIT_PRODUCER_ID, 2, &request);
+            // The marker of the abort can overtake the response.
+            scenario.wait(2000);
+            let marker = [("markers[0].producerId", int(7)), ("markers[0].producerEpoch", int(1))];
+            scenario.exchange(Link("broker-1", 4, 1), ApiKey::WRITE_TXN_MARKERS, 1, &marker, &[]);
+            scenario.response(Link("next", 3, 1), ApiKey::INIT_PRODUCER_ID, 2, id, &[("errorCode", int(error))]);
         };
         assert_eq!(duration(true, 35, register), expected);
     }

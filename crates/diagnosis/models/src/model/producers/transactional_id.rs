@@ -43,7 +43,7 @@ pub struct TransactionalId {
     last_at_coordinator: Option<Moment>,
     /// That broker has since stopped being its coordinator.
     has_coordinator_moved: bool,
-    /// An `EndTxn` request is under way. Its markers may come before its response.
+    /// A request that ends the open transaction is under way. Its markers may come before its response.
     is_ending: bool,
 }
 
@@ -113,6 +113,10 @@ impl<'o, 'p> Call<'o, 'p> {
     }
 }
 
+fn ends_transaction(request: &Observation<'_>) -> bool {
+    matches!(request.key, Some(ApiKey::END_TXN | ApiKey::INIT_PRODUCER_ID))
+}
+
 fn producer_of(message: &Observation<'_>) -> Option<ProducerEpoch> {
     let (row, id) = message.rows_with(Field::ProducerId).next()?;
     if id.int() < 0 {
@@ -176,7 +180,7 @@ impl TransactionalId {
 
     /// Adds a request as soon as it is seen.
     pub(super) fn request(&mut self, request: &Observation<'_>, coverage: &Coverage) {
-        self.is_ending |= request.key == Some(ApiKey::END_TXN);
+        self.is_ending |= ends_transaction(request);
         let previous = match self.last_requests.iter().position(|last| last.connection == request.connection) {
             Some(position) => self.last_requests.remove(position),
             // On a new connection, only a gap right before the request counts.
@@ -195,9 +199,7 @@ impl TransactionalId {
     /// Adds a request once its outcome is known.
     pub(super) fn call(&mut self, call: &Call<'_, '_>, coverage: &Coverage, journal: &mut Journal) -> Effect {
         let request = call.request;
-        if request.key == Some(ApiKey::END_TXN) {
-            self.is_ending = false;
-        }
+        self.is_ending &= !ends_transaction(request);
         if call.is_to_coordinator() && call.refusal.is_none() {
             self.reach_coordinator(request, coverage);
         }
