@@ -97,6 +97,16 @@ fn outlasts_the_owner_only_in_a_capture_of_the_coordinator() {
 }
 
 #[test]
+fn is_that_at_the_last_packet_instead_of_the_last_message() {
+    let mut scenario = begin(Hosts::One, 1);
+    MEMBER.leave(&mut scenario, "closed");
+    assert_eq!(group_lag(&scenario), Some(Measured::exact(0)));
+    scenario.wait(4000);
+    scenario.close(OTHER_READER, Side::Request);
+    assert_eq!(group_lag(&scenario), None);
+}
+
+#[test]
 fn is_an_upper_bound_after_the_coordinator_has_moved_if_the_member_goes_on() {
     let moves: [fn(&mut Scenario); 2] = [
         |scenario| MEMBER.heartbeat(scenario, NOT_COORDINATOR),

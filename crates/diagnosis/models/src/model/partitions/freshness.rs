@@ -35,6 +35,8 @@ pub(super) struct Freshness {
 /// What the capture would show in its last moments.
 struct Sight<'m> {
     models: &'m Models,
+    /// The end of the capture, which can go on after its last message.
+    end: Time,
     /// The brokers at which it has all clients, as far as their addresses tell.
     whole_brokers: HashSet<SocketAddr>,
     /// The consumers that still ask for each partition.
@@ -76,8 +78,10 @@ impl Models {
 
 impl<'m> Sight<'m> {
     fn new(models: &'m Models) -> Self {
+        let last_packet = if models.coverage.has_range() { None } else { models.coverage.last_packet() };
+        let end = models.end.max(last_packet.unwrap_or(models.end));
         let mut polling = HashMap::<Place, HashSet<Instance>>::default();
-        for ((topic, number), consumer) in models.partitions.cursors.polling_since(models.end - EDGE) {
+        for ((topic, number), consumer) in models.partitions.cursors.polling_since(end - EDGE) {
             polling.entry((models.names.united(topic), number)).or_default().insert(consumer);
         }
         let mut written_unseen = HashSet::default();
@@ -88,6 +92,7 @@ impl<'m> Sight<'m> {
         }
         Self {
             models,
+            end,
             whole_brokers: whole_brokers(models),
             polling,
             owners: owners(models),
@@ -128,7 +133,7 @@ impl<'m> Sight<'m> {
     }
 
     fn is_at_end(&self, time: Time) -> bool {
-        self.models.end - time <= EDGE
+        self.end - time <= EDGE
     }
 
     fn is_at_whole_broker(&self, moment: Moment) -> bool {
@@ -269,7 +274,7 @@ impl Sight<'_> {
         if left.is_some_and(|time| !self.is_at_end(time)) || member.removed.is_some() {
             return false;
         }
-        self.models.end - member.last_contact.time <= MAX_SILENCE && self.is_connected(member.last_contact)
+        self.end - member.last_contact.time <= MAX_SILENCE && self.is_connected(member.last_contact)
     }
 
     /// A member that goes on fetching without its connection to the coordinator has found another one.
