@@ -10,12 +10,13 @@ use crate::{json_lines, kafkascope};
 const ORDERS: &str = "EwmgvZ3XQiKdLi84KCwuPg";
 const PARTIAL: Option<i32> = Some(3);
 
+pub(crate) fn exchange(api: &str, version: i16, request: Value, response: Value) -> String {
+    let message = |side, body| json!({ "api": api, "apiVersion": version, "type": side, "body": body });
+    format!("{}\n{}\n", message("request", request), message("response", response))
+}
+
 /// Three records are written to partition 0 by id before Metadata names the topic `orders`, and one after that.
 fn late_name() -> Vec<u8> {
-    let exchange = |api: &str, version: i16, request: Value, response: Value| {
-        let message = |side, body| json!({ "api": api, "apiVersion": version, "type": side, "body": body });
-        format!("{}\n{}\n", message("request", request), message("response", response))
-    };
     let write = |offset: i64| {
         let written = json!([{ "topicId": ORDERS, "partitionData": [{ "records": [{ "records": [{}] }] }] }]);
         let acknowledged = json!([{ "topicId": ORDERS, "partitionResponses": [{ "baseOffset": offset }] }]);

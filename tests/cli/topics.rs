@@ -7,10 +7,11 @@ use std::path::Path;
 use kafkascope_testing::{project_path, read};
 use serde_json::{Value, json};
 
+use crate::topic_filters::exchange;
 use crate::{kafkascope, stderr_of_usage_error, stdout};
 
 const PRODUCTION: &str = "captures/topic-ids.pcap.gz";
-const DESCRIBED: &str = "tests/data/topics/described.txt.gz";
+pub(crate) const DESCRIBED: &str = "tests/data/topics/described.txt.gz";
 const RECREATED: &str = "tests/data/topics/recreated.pcap.gz";
 /// Java writes it by id, and other clients read it by name.
 const PRICES: &str = "4rbUfcCNROmw08Di0zNvYw";
@@ -18,7 +19,7 @@ const TRANSACTIONS: &str = "mQIEEe6TRfSpM088Kh6Y4Q";
 const ADVICE: &str = "only known by id; for names, add --topics kafka://";
 
 /// Names by id, according to Kafka.
-fn truth() -> BTreeMap<String, String> {
+pub(crate) fn truth() -> BTreeMap<String, String> {
     let text = String::from_utf8(read(&project_path(DESCRIBED))).unwrap();
     let pair = |line: &str| match line.split(['\t', ' ']).collect::<Vec<_>>()[..] {
         ["Topic:", name, "TopicId:", id, ..] => Some((id.to_owned(), name.to_owned())),
@@ -100,10 +101,6 @@ fn a_pipe_is_not_read_ahead_but_has_the_same_statistics() {
 /// A client writes a record and commits an offset, twice before and twice after the topic's name is seen.
 #[test]
 fn a_description_counts_what_came_before_a_late_name() {
-    let exchange = |api: &str, version: i16, request: Value, response: Value| {
-        let message = |side, body| json!({ "api": api, "apiVersion": version, "type": side, "body": body });
-        format!("{}\n{}\n", message("request", request), message("response", response))
-    };
     let topics = |key: &str, partition: Value| json!([{ "topicId": PRICES, key: [partition] }]);
     let write_and_commit = |offset: i64| {
         let written = topics("partitionData", json!({ "records": [{ "records": [{}] }] }));

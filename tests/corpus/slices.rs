@@ -163,11 +163,9 @@ impl Contents {
         let sink = Sink { catalog, hides_records, contents: Self::default() };
         let mut reader = MessageReader::new(catalog, Options::default(), sink);
         reader.use_keys(keys);
-        loop {
-            match captures.next() {
-                Ok(Some(packet)) => reader.packet(&packet),
-                Ok(None) => break,
-                Err(_) => {}
+        while let Some(packet) = captures.next().transpose() {
+            if let Ok(packet) = packet {
+                reader.packet(&packet);
             }
         }
         for secrets in captures.last_secrets() {

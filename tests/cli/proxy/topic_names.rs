@@ -10,7 +10,8 @@ use std::thread;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use kafkascope::decode_request;
-use kafkascope_testing::{project_path, read};
+#[cfg(unix)]
+use kafkascope_testing::read;
 use rustls::ServerConfig;
 use serde_json::{Value as Json, json};
 use tempfile::NamedTempFile;
@@ -19,12 +20,12 @@ use super::broker::{Authority, Broker, Stream};
 use super::response;
 #[cfg(unix)]
 use crate::live::{LOOPBACK, Running, can_capture};
+use crate::topics::{DESCRIBED, truth};
 use crate::{frame, kafkascope, stderr, stderr_of_usage_error, stdout};
 
 /// A running cluster, whose broker is at 127.0.0.1:9093.
 const PRODUCTION: &str = "captures/topic-ids.pcap.gz";
 const WITH_CLUSTER_ID: &str = "captures/44-java-none.pcap";
-const DESCRIBED: &str = "tests/data/topics/described.txt.gz";
 const PASSWORD: &str = "hunter2";
 
 /// A request as a broker has received it.
@@ -74,12 +75,7 @@ fn versions(newest_metadata: i16) -> Json {
 }
 
 fn topics() -> Vec<Json> {
-    let text = String::from_utf8(read(&project_path(DESCRIBED))).unwrap();
-    let topic = |line: &str| match line.split(['\t', ' ']).collect::<Vec<_>>()[..] {
-        ["Topic:", name, "TopicId:", id, ..] => Some(json!({ "name": name, "topicId": id, "partitions": [{}] })),
-        _ => None,
-    };
-    text.lines().filter_map(topic).collect()
+    truth().iter().map(|(id, name)| json!({ "name": name, "topicId": id, "partitions": [{}] })).collect()
 }
 
 struct Mock {

@@ -54,12 +54,11 @@ fn library_divides_batches(cx: &Context<'_>, oversized: &Oversized) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
-    use kafkascope_protocol::protocol::ApiKey;
+    use kafkascope_protocol::encode::Record;
 
     use crate::Finding;
     use crate::Severity;
-    use crate::tests::{Link, Scenario, int, summaries, text};
+    use crate::tests::{Link, Scenario, summaries, write_batch};
     use kafkascope_query::codes::{MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE};
 
     /// Sends a batch with this many records of 1000 bytes.
@@ -69,20 +68,8 @@ mod tests {
 
     fn send_as(client: &'static str, records: usize, error: i64) -> Vec<Finding> {
         let record = Record { value: Some(vec![b'x'; 1000]), ..Record::default() };
-        let batch = RecordBatch::new(0, 0, vec![record; records]).encode();
         let mut scenario = Scenario::new();
-        let request = [
-            ("acks", int(-1)),
-            ("topicData[0].name", text("small")),
-            ("topicData[0].partitionData[0].index", int(3)),
-            ("topicData[0].partitionData[0].records", Datum::Records(Some(batch))),
-        ];
-        let response = [
-            ("responses[0].name", text("small")),
-            ("responses[0].partitionResponses[0].index", int(3)),
-            ("responses[0].partitionResponses[0].errorCode", int(error)),
-        ];
-        scenario.exchange(Link(client, 1, 1), ApiKey::PRODUCE, 9, &request, &response);
+        write_batch(&mut scenario, Link(client, 1, 1), ("small", 3), vec![record; records], error);
         scenario.findings()
     }
 

@@ -155,11 +155,11 @@ fn brokers_with_writes(cx: &Context<'_>) -> HashMap<ClusterKey, HashSet<Broker>>
 mod tests {
     use std::ops::Range;
 
-    use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
+    use kafkascope_protocol::encode::Record;
     use kafkascope_protocol::protocol::ApiKey;
     use kafkascope_query::codes::{MESSAGE_TOO_LARGE, REQUEST_TIMED_OUT};
 
-    use crate::tests::{Link, Scenario, int, summaries, text};
+    use crate::tests::{Link, Scenario, int, summaries, text, write_batch};
 
     const SHOP: Link = Link("shop", 1, 1);
 
@@ -183,19 +183,7 @@ mod tests {
 
     fn write(scenario: &mut Scenario, link: Link, partition: i64, values: Range<i64>, error: i64) {
         let records = values.map(|value| Record { value: Some(value.to_be_bytes().into()), ..Record::default() });
-        let batch = RecordBatch::new(0, 0, records.collect::<Vec<_>>()).encode();
-        let request = [
-            ("acks", int(-1)),
-            ("topicData[0].name", text("orders")),
-            ("topicData[0].partitionData[0].index", int(partition)),
-            ("topicData[0].partitionData[0].records", Datum::Records(Some(batch))),
-        ];
-        let response = [
-            ("responses[0].name", text("orders")),
-            ("responses[0].partitionResponses[0].index", int(partition)),
-            ("responses[0].partitionResponses[0].errorCode", int(error)),
-        ];
-        scenario.exchange(link, ApiKey::PRODUCE, 9, &request, &response);
+        write_batch(scenario, link, ("orders", partition), records.collect(), error);
     }
 
     /// Sends 1000 records to partition 1, and then a batch to partition 0, once for each of the error codes.
