@@ -103,7 +103,7 @@ fn is_that_at_the_last_packet_instead_of_the_last_message() {
     assert_eq!(group_lag(&scenario), Some(Measured::exact(0)));
     scenario.wait(4000);
     scenario.close(OTHER_READER, Side::Request);
-    assert_eq!(group_lag(&scenario), None);
+    assert_eq!(group_lag(&scenario), Some(Measured::at_least(0)));
 }
 
 #[test]
