@@ -52,11 +52,12 @@ impl UncheckedPage {
         other.faulty = std::mem::take(&mut self.faulty);
     }
 
-    /// Starts another page. Keeps the allocations.
+    /// Starts another page. Keeps the allocations, and has room for all frames, so that none is copied twice.
     pub(super) fn restart(&mut self, first: u64) {
         self.page.restart(first);
         self.unchecked.clear();
         self.frames.clear();
+        self.frames.reserve_exact(MAX_COPIED);
     }
 }
 

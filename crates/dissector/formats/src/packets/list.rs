@@ -81,7 +81,8 @@ impl<'o, 'p> PacketList<'o, 'p> {
     fn text(&mut self, rows: &[PacketRow]) -> String {
         let colors = Colors { enabled: self.options.color };
         let has_titles = self.previous.is_none() && !rows.is_empty();
-        let mut cells = Cells::default();
+        // Buffers of this size are expensive to grow.
+        let (mut cells, mut out) = (Cells::for_rows(rows.len() + 1), String::with_capacity(rows.len() * WIDE));
         if has_titles {
             for title in if self.is_narrow() { SHORT_TITLES } else { TITLES } {
                 cells.push(title);
@@ -96,11 +97,11 @@ impl<'o, 'p> PacketList<'o, 'p> {
             }
         }
 
-        let mut out = String::new();
         let mut cells = cells.texts();
         if has_titles {
-            self.write_aligned(&mut out, &mut cells);
-            out = colors.heading(out + "Info") + "\n";
+            let mut titles = String::new();
+            self.write_aligned(&mut titles, &mut cells);
+            out.extend([colors.heading(titles + "Info").as_str(), "\n"]);
         }
         for row in rows {
             if let Some(tcp) = row.tcp.as_ref().filter(|tcp| self.is_narrow() && self.introduced.insert(tcp.stream)) {
@@ -138,7 +139,7 @@ impl<'o, 'p> PacketList<'o, 'p> {
 
     fn add_cells(&mut self, cells: &mut Cells, row: &PacketRow) {
         let FormatOptions { time, zone, .. } = self.options;
-        cells.push_number(row.number);
+        cells.push_number(row.number, "");
         cells.push(&time.text(row.time, self.start, self.previous.replace(row.time), zone));
         for address in [&row.source, &row.destination] {
             cells.push(match (self.is_narrow(), &row.tcp) {
@@ -156,16 +157,16 @@ impl<'o, 'p> PacketList<'o, 'p> {
 
     fn add_tcp_cells(&mut self, cells: &mut Cells, tcp: &TcpRow) {
         cells.push(&tcp.flags);
-        cells.push_number(tcp.sequence.into());
+        cells.push_number(tcp.sequence.into(), "");
         match tcp.acknowledgment {
-            Some(number) => cells.push_number(number.into()),
+            Some(number) => cells.push_number(number.into(), ""),
             None => cells.push(""),
         }
         // No scale changes a window of 0.
         let is_unscaled = tcp.window_scale.is_none() && tcp.window > 0;
         self.lacks_scale |= is_unscaled;
-        cells.push_marked_number(tcp.window.into(), if is_unscaled { "?" } else { "" });
-        cells.push_number(tcp.length.into());
+        cells.push_number(tcp.window.into(), if is_unscaled { "?" } else { "" });
+        cells.push_number(tcp.length.into(), "");
     }
 
     /// Appends the next row of `cells`, with a gap after each one.
@@ -195,24 +196,23 @@ fn write_spaces(out: &mut String, count: usize) {
 }
 
 /// The cells of many rows, in one text. They are all ASCII.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Cells {
     text: String,
     ends: Vec<usize>,
 }
 
 impl Cells {
+    fn for_rows(count: usize) -> Self {
+        Self { text: String::with_capacity(count * WIDE), ends: Vec::with_capacity(count * COLUMNS) }
+    }
+
     fn push(&mut self, cell: &str) {
         self.text.push_str(cell);
         self.ends.push(self.text.len());
     }
 
-    fn push_number(&mut self, number: u64) {
-        integer(&mut self.text, number);
-        self.ends.push(self.text.len());
-    }
-
-    fn push_marked_number(&mut self, number: u64, mark: &str) {
+    fn push_number(&mut self, number: u64, mark: &str) {
         integer(&mut self.text, number);
         self.push(mark);
     }
