@@ -129,7 +129,6 @@ fn literal_header(length: usize, size: usize, out: &mut Vec<u8>) -> Option<()> {
 fn lz4(data: &[u8], size: usize) -> Option<Vec<u8>> {
     const BLOCK: usize = 64 << 10;
     const NOT_COMPRESSED: u32 = 1 << 31;
-    const SKIPPABLE: [u8; 4] = [0x50, 0x2a, 0x4d, 0x18];
     /// Magic number, independent blocks of up to 64 KiB, and the checksum of these flags: without and with a checksum
     /// of the data.
     const HEADERS: [[u8; 7]; 2] =
@@ -152,22 +151,23 @@ fn lz4(data: &[u8], size: usize) -> Option<Vec<u8>> {
             if checksums > 0 {
                 out.extend(XxHash32::oneshot(0, data).to_le_bytes());
             }
-            let padding = size.checked_sub(out.len())?;
-            if padding > 0 {
-                let length = padding.checked_sub(8)?;
-                out.extend(SKIPPABLE);
-                out.extend((length as u32).to_le_bytes());
-                out.resize(size, FILLER);
-            }
-            Some(out)
+            (out.len() == size || fill_with_skippable_frame(&mut out, size)).then_some(out)
         })
     })
+}
+
+/// LZ4 and zstd have the same skippable frames. Returns false if there is no room for one.
+fn fill_with_skippable_frame(out: &mut Vec<u8>, size: usize) -> bool {
+    const MAGIC_NUMBER: u32 = 0x184d_2a50;
+    let Some(length) = size.checked_sub(out.len() + 8) else { return false };
+    out.extend([MAGIC_NUMBER, length as u32].into_iter().flat_map(u32::to_le_bytes));
+    out.resize(size, FILLER);
+    true
 }
 
 /// A zstd frame (RFC 8878), filled with a skippable one. Smaller gaps are filled with empty blocks and a dictionary id
 /// of 0, which means none.
 fn zstd(data: &[u8], size: usize) -> Option<Vec<u8>> {
-    const SKIPPABLE: [u8; 4] = [0x50, 0x2a, 0x4d, 0x18];
     const EMPTY_BLOCK: [u8; 3] = [0; 3];
     const DESCRIPTOR: usize = 4;
     const SINGLE_SEGMENT: u8 = 0x20;
@@ -176,10 +176,7 @@ fn zstd(data: &[u8], size: usize) -> Option<Vec<u8>> {
         let padding = size.checked_sub(compressed.len())?;
         Some((compressed, padding))
     })?;
-    if let Some(length) = padding.checked_sub(8) {
-        out.extend(SKIPPABLE);
-        out.extend((length as u32).to_le_bytes());
-        out.resize(size, FILLER);
+    if fill_with_skippable_frame(&mut out, size) {
         return Some(out);
     }
     let descriptor = out.get_mut(DESCRIPTOR)?;
