@@ -416,7 +416,7 @@ WITH by_broker AS (
 )
 SELECT cluster, topic, partition, log_end,
     if(EXISTS (FROM calls WHERE number(question, 'acks') = 1), least(watermark, log_end), log_end) AS available_end,
-    seen >= (SELECT max(second) - 2 FROM traffic) AS is_current
+    seen >= (SELECT max(seconds(time)) - 2 FROM packets) AS is_current
 FROM (SELECT cluster, topic, partition, arg_max("offset", message) AS log_end FROM by_broker GROUP BY ALL)
 JOIN (SELECT cluster, topic, partition, max(seen) AS seen FROM sights GROUP BY ALL) USING (cluster, topic, partition)
 LEFT JOIN (
