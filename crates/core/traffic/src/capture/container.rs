@@ -6,6 +6,7 @@
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
 use lz4_flex::frame::{Error as Lz4Error, FrameDecoder};
+use zstd::zstd_safe::zstd_sys::ZSTD_ErrorCode::ZSTD_error_frameParameter_windowTooLarge as WindowTooLarge;
 
 use self::gzip::GzipMembers;
 use super::file::Lost;
@@ -128,15 +129,15 @@ impl Read for Unpacked {
             _ if Lost::is_cause_of(&error) => error,
             kind => {
                 let name = self.container.name();
-                let text = error.to_string();
+                let zstd_error = error.get_ref().and_then(|cause| cause.downcast_ref::<zstd::Error>());
                 // The window is held in memory, so the decoder limits it.
-                if self.container == Container::Zstd && text.contains("too much memory") {
+                if zstd_error.is_some_and(|cause| cause.is(WindowTooLarge)) {
                     const TEXT: &str = "the zstd data needs a window of more than 128 MiB; decompress it first: \
                                         zstd -d --long=31";
                     return io::Error::new(kind, TEXT);
                 }
                 let what = if kind == io::ErrorKind::UnexpectedEof { "is truncated" } else { "is damaged" };
-                io::Error::new(kind, format!("the {name} data {what} ({text})"))
+                io::Error::new(kind, format!("the {name} data {what} ({error})"))
             }
         })
     }
