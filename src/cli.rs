@@ -14,7 +14,6 @@ mod catalog;
 mod check;
 mod completions;
 mod context;
-mod credentials;
 mod debug;
 mod describe;
 mod diff;
@@ -64,6 +63,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use kafkascope_base::threads;
+use kafkascope_base::user_info::{self, user_info, without_user_info};
 
 use self::args::{Command, CommandLine, Files};
 use self::context::Context;
@@ -83,7 +83,8 @@ pub fn main() -> ExitCode {
     let default_command = if terminal.is_interactive() { Command::Open } else { Command::list };
     ExitCode::from(match parser::parse(std::env::args_os(), default_command) {
         Ok(line) => {
-            credentials::learn(line.common.capture.filter.as_deref());
+            let arguments = std::env::args_os().map(|argument| argument.to_string_lossy().into_owned());
+            user_info::arguments::learn(arguments, line.common.capture.filter.as_deref());
             let outcome = threads::catch(|| run(&line, terminal));
             let code = exit::code(outcome.unwrap_or_else(|refused| Err(refused.into())));
             interruption::finish();
@@ -130,7 +131,14 @@ fn dispatch(command: &Command, context: &mut Context) -> anyhow::Result<End> {
 
 /// clap and the tips quote and split arguments in many ways. So the error is made again, from arguments without passwords.
 fn without_credentials(error: clap::Error, default_command: fn(Files) -> Command) -> clap::Error {
-    let Some(arguments) = credentials::arguments_without() else { return error };
+    let hide = |argument: OsString| {
+        let text = argument.to_string_lossy();
+        if user_info(&text).is_some() { without_user_info(&text).into_owned().into() } else { argument }
+    };
+    let arguments: Vec<OsString> = std::env::args_os().map(hide).collect();
+    if std::env::args_os().eq(arguments.iter().cloned()) {
+        return error;
+    }
     parser::parse(arguments.into_iter(), default_command).err().unwrap_or_else(|| clap::Error::new(error.kind()))
 }
 

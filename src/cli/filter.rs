@@ -3,6 +3,7 @@
 use anyhow::{Context as _, anyhow, bail};
 use clap::ValueEnum;
 use kafkascope_base::table::wrap;
+use kafkascope_base::user_info::arguments::hidden;
 use kafkascope_formats::grouping::FieldColumns;
 use kafkascope_formats::tables::Table;
 use kafkascope_pipeline::Numbers;
@@ -34,7 +35,10 @@ impl FilterOptions {
     ) -> anyhow::Result<Self> {
         let zone = &options.time_zone;
         let text = options.filter.as_deref().filter(|text| !text.trim().is_empty());
-        let typed = text.map(|text| typed_filter(text, table, catalog, zone)).transpose()?;
+        let parse = |text: &str| typed_filter(text, table, catalog, zone);
+        // The mark below a mistake has to fit the text without passwords.
+        let typed =
+            text.map(|text| parse(text).map_err(|error| parse(&hidden(text)).err().unwrap_or(error))).transpose()?;
         let mut ranges = Vec::new();
         for (option, operator, time) in [("--from", ">=", &options.from), ("--to", "<", &options.to)] {
             if let Some(time) = time {

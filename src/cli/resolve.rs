@@ -11,6 +11,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
+use kafkascope_base::user_info::arguments::hidden;
 use kafkascope_formats::tables::Table;
 use kafkascope_pipeline::Numbers;
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
@@ -214,7 +215,7 @@ fn selecting_options(options: &CaptureOptions, numbers: &[Numbers]) -> Vec<Strin
     let count = count.map(|count| count.to_string());
     let numbers = numbers.iter().map(ToString::to_string).reduce(|all, next| format!("{all},{next}"));
     let options = [("--filter", filter), ("--from", from), ("--to", to), ("--message", &numbers), ("--count", &count)];
-    options.iter().filter_map(|(name, value)| Some(format!("{name} '{}'", value.as_ref()?))).collect()
+    options.iter().filter_map(|(name, value)| Some(format!("{name} '{}'", hidden(value.as_ref()?)))).collect()
 }
 
 /// Whether a command shows or examines keys and values even without a filter. Others don't read the settings for them.

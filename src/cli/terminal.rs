@@ -6,10 +6,9 @@ use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 
 use kafkascope_base::text::is_unsafe;
+use kafkascope_base::user_info::arguments::hidden;
 use kafkascope_os::progress::{self, Progress};
 use kafkascope_os::signals;
-
-use super::credentials;
 
 /// The standard streams of the process.
 #[derive(Debug, Clone, Copy)]
@@ -147,7 +146,7 @@ fn are_outputs_on_different_devices() -> bool {
 
 /// Writes a message to standard error, escaped: file names, arguments and captured bytes may be part of it.
 pub(super) fn log(text: &str) {
-    let text = credentials::hidden(text);
+    let text = hidden(text);
     // Nothing can be done about a closed standard error.
     let _ = progress::hidden(|| signals::writing(|| writeln!(io::stderr(), "kafkascope: {}", visible(&text))));
 }

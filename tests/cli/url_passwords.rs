@@ -30,6 +30,7 @@ fn in_the_options_for_addresses() {
             "list --tour --no-such-option",
             "list --tour --count",
             "check --tour -c 1 --broker",
+            "list --tour --fields",
             "list",
             "schema fetch",
             "proxy",
@@ -40,6 +41,18 @@ fn in_the_options_for_addresses() {
         }
         assert_hidden(&["proxy", "-X", &format!("bootstrap.servers={url}")]);
         assert_hidden(&["list", "--tour", &format!("--topics={url}"), "--bootstrap-server", &url]);
+    }
+}
+
+#[test]
+fn in_filters_and_in_the_names_that_match_nothing() {
+    for url in urls().filter(|url| url.starts_with("http")) {
+        let quoted = format!("client_id=\"{}\"", url.replace('\\', "\\\\").replace('"', "\\\""));
+        for value in [&url, &quoted] {
+            assert_hidden(&["list", "--tour", "-f", value]);
+        }
+        assert_hidden(&["describe", "--tour", "-c", "9", "--topic", &url]);
+        assert_hidden(&["check", "--tour", "-c", "9", "--format", "html", "-f", &format!("not {quoted}")]);
     }
 }
 

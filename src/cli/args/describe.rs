@@ -1,7 +1,6 @@
 //! Arguments of `describe`.
 
 use clap::Args;
-use kafkascope_config::user_info::without_user_info;
 use kafkascope_query::filter::Pattern;
 use kafkascope_report::describe::{DescribeFormat, Scope};
 
@@ -37,7 +36,7 @@ pub(crate) struct ScopeArgs {
     #[arg(long, value_name = "NAME", value_parser = Pattern::wildcard)]
     topic: Option<Pattern>,
     /// Follow the broker with this id or address, and its clients
-    #[arg(long, value_name = "ID", value_parser = |text: &str| Pattern::wildcard(&without_user_info(text)))]
+    #[arg(long, value_name = "ID", value_parser = Pattern::wildcard)]
     broker: Option<Pattern>,
 }
 

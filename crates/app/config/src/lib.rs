@@ -27,7 +27,6 @@ pub mod screen;
 #[cfg(test)]
 mod tests;
 pub mod topics;
-pub mod user_info;
 pub mod values;
 
 /// Settings of the terminal UI.

@@ -3,9 +3,9 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use super::user_info::user_info;
 use super::values::{Setting, place};
 use super::{Config, ConfigError, Reader, read};
+use kafkascope_base::user_info::user_info;
 
 /// The paths as for `--topics`. They are loaded apart from [`Config`], because all commands that read captures use them.
 pub fn paths(

@@ -1,4 +1,4 @@
-//! Time, units, text that is safe to print, a reader of DER, and collections of limited size.
+//! Time, units, text that is safe to print, also without passwords, a reader of DER, and collections of limited size.
 //!
 //! Knows nothing of Kafka.
 //!
@@ -26,5 +26,6 @@ pub mod text;
 pub mod threads;
 pub mod time;
 pub mod units;
+pub mod user_info;
 pub mod width;
 pub mod work;

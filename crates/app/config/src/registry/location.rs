@@ -9,7 +9,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_perc
 use ureq::http::uri::Authority;
 
 use super::{Credentials, Secret};
-use crate::user_info::without_user_info;
+use kafkascope_base::user_info::without_user_info;
 
 /// A value of `--registry`, not yet validated. It is formatted without credentials.
 #[derive(Clone, PartialEq, Eq)]

@@ -2,6 +2,7 @@
 
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_base::text::display_text;
+use kafkascope_base::user_info::arguments::hidden;
 use kafkascope_models::scene::replicated;
 use kafkascope_query::filter::Pattern;
 
@@ -52,8 +53,8 @@ pub(super) fn explain(selection: Selection<'_>) -> String {
     };
     let Pattern::Exact(name) = pattern else { return format!("{lacks} of that form{caveat}{list}") };
 
-    let quoted = display_text(name);
-    let typed = String::from_utf8_lossy(name);
+    let typed = hidden(&String::from_utf8_lossy(name));
+    let quoted = display_text(typed.as_bytes());
     let similar = did_you_mean(&typed, known.iter().map(String::as_str));
     match other_option(selection, &typed, kind) {
         // Addresses all resemble each other.

@@ -5,8 +5,8 @@ mod saving;
 
 use std::sync::Arc;
 
+use kafkascope_base::user_info::{user_info, without_user_info};
 use kafkascope_config::action::{Action, Motion};
-use kafkascope_config::user_info::{user_info, without_user_info};
 
 pub(crate) use self::saving::Savable;
 use super::context::Context;

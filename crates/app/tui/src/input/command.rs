@@ -4,9 +4,9 @@ use std::path::Path;
 
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_base::text::is_unsafe;
+use kafkascope_base::user_info::user_info;
 use kafkascope_config::action::{self, Action, ViewKind};
 use kafkascope_config::screen::Background;
-use kafkascope_config::user_info::user_info;
 
 use super::completion::Completion;
 use super::place::Offset;

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use kafkascope_base::units::counted;
+use kafkascope_base::user_info::user_info;
 use kafkascope_index::MessageBuffer;
 use kafkascope_protocol::dissect::Inferences;
 use kafkascope_query::filter::{ConditionSet, Filter};
@@ -127,12 +128,11 @@ impl List {
 
     /// Writes a filter into the history, unless it may have a secret in it.
     fn keep_for_later_runs(&self, filter: &Filter, context: &Context) -> Requests {
+        let has_login = filter.text.contains("://") && user_info(&filter.text).is_some();
+        let may_have_secret =
+            has_login || context.decoding.show_secrets || filter.may_search_for_secret(context.decoding.catalog);
         match &self.history {
-            Some(history)
-                if !context.decoding.show_secrets && !filter.may_search_for_secret(context.decoding.catalog) =>
-            {
-                Effect::KeepFilter(history.clone(), filter.text.to_string()).into()
-            }
+            Some(history) if !may_have_secret => Effect::KeepFilter(history.clone(), filter.text.to_string()).into(),
             _ => Requests::none(),
         }
     }

@@ -1,5 +1,7 @@
 //! Keeps the credentials in URLs and addresses out of the messages that repeat them.
 
+pub mod arguments;
+
 use std::borrow::Cow;
 use std::ops::Range;
 use std::path::Path;
