@@ -38,13 +38,13 @@ fn names_with_a_password_get_pseudonyms_that_no_other_name_has() {
         let mut frames = echoes::connections(password).swap_remove(0);
         // The last two are the first pseudonyms, and are only seen after those have been given out.
         let topics =
-            [&format!("{password}-eu"), &format!("{password}-us"), &format!("{password}-eu"), "aaaabaaaa", "aaaacaaaa"];
+            [&format!("{password}-eu"), &format!("{password}-us"), &format!("{password}-eu"), "aaannaaan", "aaaoyaaao"];
         let records = json!([{ "value": format!("from {password}-eu today") }]);
         frames.extend((3..).zip(topics).map(|(id, topic)| produce(id, topic, &records)));
         for slice in slices(&frames, &[]) {
             let text = text_of(&["list", "--fields", "topic", "-f", "api=Produce"], &slice);
             let names: Vec<&str> = text.lines().collect();
-            let [eu, us, eu_again, "aaaabaaaa", "aaaacaaaa"] = names[..] else { panic!("{text}") };
+            let [eu, us, eu_again, "aaannaaan", "aaaoyaaao"] = names[..] else { panic!("{text}") };
             assert!(eu == eu_again && eu != us && !names[3..].contains(&eu) && !names[3..].contains(&us), "{text}");
             assert!([eu, us].iter().all(|name| name.len() == 9 && !name.contains(['*', '-'])), "{text}");
             assert!(text_of(&["records"], &slice).contains("from ********* today"));

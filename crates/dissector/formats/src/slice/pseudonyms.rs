@@ -5,11 +5,12 @@
 use foldhash::{HashMap, HashSet};
 use kafkascope_protocol::dissect::{MASK, SecretSet};
 
+use super::names::word;
+
 /// A pseudonym repeats this many letters. Every secret is longer, so it rules out only a few pseudonyms.
 const PERIOD: usize = SecretSet::MIN_LENGTH - 1;
-const LETTERS: u32 = 26;
-/// Beyond this number, names are no longer told apart.
-const MAX_PSEUDONYMS: u32 = 1 << 21;
+/// Beyond this number, names are no longer told apart. There are a few more words of that length.
+const MAX_PSEUDONYMS: u32 = 480_000;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Pseudonyms {
@@ -26,7 +27,7 @@ impl Pseudonyms {
             return pseudonym.clone();
         }
         while self.next < MAX_PSEUDONYMS {
-            let candidate = text(self.next, name.len());
+            let candidate: Vec<u8> = word(self.next, PERIOD, name.len()).into_iter().cycle().take(name.len()).collect();
             self.next += 1;
             if !self.taken.contains(&*candidate) && secrets.find(&candidate, 0).is_none() {
                 self.by_name.insert(name.into(), candidate.clone());
@@ -39,7 +40,7 @@ impl Pseudonyms {
     /// Whether a name that is kept has to be [reserved](Pseudonyms::reserve).
     pub(super) fn could_be_one(&self, name: &[u8]) -> bool {
         let is_periodic = name.get(PERIOD..).is_some_and(|rest| !rest.is_empty() && name.starts_with(rest));
-        is_periodic && name.iter().all(u8::is_ascii_lowercase) && self.taken.len() < MAX_PSEUDONYMS as usize
+        is_periodic && name.iter().all(u8::is_ascii_alphanumeric) && self.taken.len() < MAX_PSEUDONYMS as usize
     }
 
     pub(super) fn reserve(&mut self, name: &[u8]) {
@@ -56,10 +57,4 @@ impl Pseudonyms {
         self.by_name.clear();
         self.next = 0;
     }
-}
-
-/// Writes a number with the letters a to z as digits, again and again.
-fn text(number: u32, length: usize) -> Vec<u8> {
-    let digits = (0..PERIOD as u32).rev().map(|place| b'a' + (number / LETTERS.pow(place) % LETTERS) as u8);
-    digits.cycle().take(length).collect()
 }
