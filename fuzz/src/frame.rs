@@ -7,7 +7,7 @@ use kafkascope_protocol::dissect::{
     NodeKind, NullVisitor, Part, Tree, Visitor, dissect, dissect_payload, dissect_records, embedded_passwords,
     fit_request, fit_response, short_name, validate,
 };
-use kafkascope_protocol::encode::{self, Collector};
+use kafkascope_protocol::encode::{self, Collector, Record, RecordBatch};
 use kafkascope_protocol::protocol::{Catalog, Plan, Side};
 use kafkascope_render::json::{JsonWriter, close_bracket};
 use kafkascope_render::tree_formatter::TreeFormatter;
@@ -64,6 +64,18 @@ pub fn run(data: &[u8]) {
     }
     check(catalog, &Way::Message(fit.layout), bytes);
     check_echoes(catalog, &fit.layout, bytes);
+    check_connect(catalog, bytes);
+}
+
+/// Takes the input for the settings of a connector. Masking keeps the length of their record's value.
+fn check_connect(catalog: &Catalog, bytes: &[u8]) {
+    let value = [br#"{"properties":{"url":""#, bytes].concat();
+    let length = value.len();
+    let record = Record { key: Some(b"connector-a".to_vec()), value: Some(value), ..Record::default() };
+    let batch = RecordBatch::new(0, 0, vec![record]).encode();
+    let mut tree = Tree::with_options(DecodeOptions::new(catalog));
+    assert!(dissect_records(&batch, &mut tree).is_exact());
+    assert!(tree.nodes().iter().filter_map(|node| tree.masked_bytes(node)).all(|masked| masked.len() == length));
 }
 
 /// Takes the end of the input for the password of its connection. Masking that keeps the length, and whether the

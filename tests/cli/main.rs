@@ -27,6 +27,7 @@ mod comparisons;
 #[cfg(unix)]
 mod completions;
 mod config;
+mod connect_secrets;
 mod connections;
 #[cfg(unix)]
 mod cookbook;

@@ -17,7 +17,7 @@ use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_query::filter::FIELDS;
 use kafkascope_testing::capture::pcapng;
-use kafkascope_testing::twins::{self, echoes, requests, responses};
+use kafkascope_testing::twins::{self, connect, echoes, requests, responses};
 use kafkascope_testing::{project_path, read, report};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -104,8 +104,6 @@ fn common_use(command: &str, option: &Arg) -> CommonUse {
         // The packets of twins have no checksums, and an empty slice is refused.
         "check-checksums" if command == "slice" => CommonUse::Never,
         "json" | "quiet" | "check-checksums" => CommonUse::Alone(""),
-        // It only ends after a count, and twins have no records to count.
-        "follow" if command == "records" => CommonUse::Never,
         "follow" => CommonUse::Alone("--count 20"),
         "count" => CommonUse::Alone("20"),
         "output" => CommonUse::Alone(OUTPUT),
@@ -184,6 +182,9 @@ impl Inputs {
             let echoes = echoes::connections(twins::SECRETS[twin]).concat();
             let digits: Vec<String> = echoes.iter().map(|(_, frame)| hex_digits(frame)).collect();
             fs::write(folder.path().join("echoes.hex"), digits.concat()).unwrap();
+            let settings = connect::connections(twins::SECRETS[twin]).concat();
+            let digits: Vec<String> = settings.iter().map(|(_, frame)| hex_digits(frame)).collect();
+            fs::write(folder.path().join("connect.hex"), digits.concat()).unwrap();
             folder
         });
         let descriptions =
@@ -225,7 +226,7 @@ impl Inputs {
             let numbers =
                 differences.split("\"connection\":").skip(1).filter_map(|rest| rest.split(',').next()?.parse().ok());
             let cases: BTreeSet<_> = numbers
-                .map(|number: usize| self.descriptions.get(number - 1).map_or("an echo", String::as_str))
+                .map(|number: usize| self.descriptions.get(number - 1).map_or("an echo or Connect", String::as_str))
                 .collect();
             problems.push(format!("{line}:\n{differences}\n{cases:#?}"));
         }
@@ -286,12 +287,52 @@ fn twins_are_the_same_in_every_output() {
     let declaration = kafkascope::cli::declaration();
     let mut options = declaration.find_subcommand("explain").unwrap().get_arguments();
     for format in uses_of("explain", options.find(|option| option.get_long() == Some("format")).unwrap()) {
-        assert!(inputs.compare(&format!("explain {format} -r echoes.hex"), &mut problems), "{format}");
+        for file in ["echoes.hex", "connect.hex"] {
+            assert!(inputs.compare(&format!("explain {format} -r {file}"), &mut problems), "{format}");
+        }
     }
     report(&problems);
     for line in ["export --show-secrets twin.pcapng", "explain --show-secrets -r twin.hex"] {
         assert!(inputs.run(line, 0) != inputs.run(line, 1), "the comparison must be able to fail");
     }
+}
+
+/// The options come from the declaration, so a new one that takes text is tried too.
+#[test]
+fn no_option_repeats_the_password_of_a_url() {
+    let folder = TempDir::new().unwrap();
+    let capture = pcapng(&echoes::connections("open-sesame")[3], &[]);
+    for name in [CAPTURE, "first.pcapng"] {
+        fs::write(folder.path().join(name), &capture).unwrap();
+    }
+    fs::write(folder.path().join("twin.hex"), "00").unwrap();
+    let mut problems = Vec::new();
+    let mut tried = 0;
+    for command in kafkascope::cli::declaration().get_subcommands() {
+        let name = command.get_name();
+        let Some(input) = input_of(name) else { continue };
+        let takes_text = |option: &&Arg| option.get_action().takes_values() && option.get_possible_values().is_empty();
+        for option in command.get_arguments().filter(takes_text) {
+            // The common ones are resolved before any command runs, but each command has its own words for an empty result.
+            let is_tried = !option.is_global_set() || name == "list" || option.get_long() == Some("filter");
+            // With a capture, those of live traffic are refused before their values are looked at.
+            let Some(long) = option.get_long().filter(|_| is_tried) else { continue };
+            let starts: &[&str] = if long == "filter" { &["", "topic=", "size>", "no_field=", "key~"] } else { &[""] };
+            for start in starts {
+                let [one, other] = twins::SECRETS.map(|secret| {
+                    let value = format!("--{long}={start}https://alice:{secret}@127.0.0.1:1");
+                    let arguments: Vec<&str> = [name, &value].into_iter().chain(input.split(' ')).collect();
+                    crate::kafkascope(&arguments).current_dir(folder.path()).output().unwrap()
+                });
+                tried += 1;
+                if one != other {
+                    problems.push(format!("{name} --{long}={start}…: {one:?}"));
+                }
+            }
+        }
+    }
+    assert!(tried > 100);
+    report(&problems);
 }
 
 #[test]

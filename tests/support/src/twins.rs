@@ -3,6 +3,7 @@
 //!
 //! `KAFKASCOPE_TWINS=SEED:CASES cargo test twins` makes other mistakes, and this many in each message.
 
+pub mod connect;
 pub mod echoes;
 pub mod requests;
 pub mod responses;
@@ -19,13 +20,13 @@ use crate::{catalog, thoroughness};
 pub const SECRETS: [&str; 2] = ["Zq7wXk9vRt2mYp4sLh6n", "b3Ke0TfA8uNc5GdW1yJr"];
 const SECRET_NAME: &str = "ssl.key.password";
 
-/// Two captures with a connection for each request, then for each response, and then those of [`echoes`].
+/// Two captures with a connection for each request, then for each response, and then those of [`echoes`] and [`connect`].
 pub fn captures(requests: &[requests::Twins], responses: &[responses::Twins]) -> [Vec<u8>; 2] {
     [0, 1].map(|twin| {
         let mut capture = Capture::new(&[]);
         requests::record(&mut capture, requests, twin);
         responses::record(&mut capture, responses, twin);
-        for frames in echoes::connections(SECRETS[twin]) {
+        for frames in echoes::connections(SECRETS[twin]).into_iter().chain(connect::connections(SECRETS[twin])) {
             for (side, frame) in frames {
                 capture.push(side, &frame, &[]);
             }

@@ -67,13 +67,16 @@ pub use inflate::room::with_inflate_room;
 pub use inflate::{Codec, InflateError};
 pub use json_text::minify;
 pub use marks::Marks;
-pub use masked::{MASK, is_masked, is_masked_response, masked_end, may_have_masked_end};
+pub use masked::{
+    MASK, is_masked, is_masked_response, is_redacted_record, masked_end, may_have_masked_end, range_or_all,
+};
 pub use overview::{RecordsOverview, producer_ids};
 pub(crate) use payload::metadata_type;
 pub use payload::{PayloadVersion, newest_matching_plan, payload_plan, payload_version};
 pub use primitive::{primitive, value_of};
 pub use protobuf::WireType;
 pub(crate) use protobuf::{MessageTypes, raw_fields};
+pub use records::checksum::ChecksumMistake;
 pub(crate) use records::unopened::are_intact;
 pub use records::{BatchInfo, PlainRecord};
 pub use reporting::{format_path, path_in_text};
@@ -86,6 +89,8 @@ pub use secrets::evidence::{Circumstances, SecretEvidence};
 pub(crate) use secrets::lookalike::find_token;
 pub use secrets::lookalike::{find_broker_token, is_token};
 pub(crate) use secrets::may_hold_secrets;
+pub use secrets::records::MaskedValue;
+pub(crate) use secrets::records::batches_have_secret;
 pub use secrets::responses::{
     MIN_RESPONSE_WITH_SECRET, fits_response_of_log, has_token_in_place, is_response_with_secret,
     resembles_response_with_secret,
@@ -461,6 +466,20 @@ pub trait Visitor<'p> {
     #[inline]
     fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, span: Span) {
         let _ = format;
+        self.value(member, Value::Bytes(Some(bytes)), span);
+    }
+
+    /// The value of a record that has secrets among other text. By default, all of it counts as withheld, because a visitor
+    /// that reads the bytes of the span would get them unmasked.
+    #[inline]
+    fn masked_value(&mut self, member: Member<'p>, value: &MaskedValue<'_>, span: Span) {
+        self.value(member, Value::Withheld(value.bytes.len() as u32), span);
+    }
+
+    /// The asterisks of a key, value or header in a record that a slice has [redacted](is_redacted_record). They say nothing
+    /// but its length, so they get no format or schema.
+    #[inline]
+    fn redacted(&mut self, member: Member<'p>, bytes: &[u8], span: Span) {
         self.value(member, Value::Bytes(Some(bytes)), span);
     }
 

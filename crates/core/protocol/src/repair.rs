@@ -3,10 +3,11 @@
 //! `deviation` lists what encoders get wrong. `search` tries each deviation at each place, and each other version. For each, `walk`
 //! reads the message as such an encoder would have written it, and adds up the `cost` of the values that it finds.
 //! `naming` and `wording` describe the cheapest, and `choice` decides which of them to believe. `reception` compares them
-//! with what the parser of `kafka` reads. Batches have checks of their own. `budget` limits the searches of a run, and
+//! with what the parser of `kafka` reads. Of batches, only the `checksums` are repaired. `budget` limits the searches of a run, and
 //! `sealed` keeps secrets out of them. `torn` comes first: it finds a request that begins inside the message.
 
 mod budget;
+mod checksums;
 mod choice;
 mod deviation;
 mod diagnosis;
@@ -129,6 +130,7 @@ pub enum Kind {
     SurplusField,
     Width,
     Varint,
+    Checksum,
     Unexplained,
 }
 
@@ -149,6 +151,7 @@ impl Kind {
             Self::SurplusField => "surplus-field",
             Self::Width => "wrong-width",
             Self::Varint => "wrong-varint",
+            Self::Checksum => "wrong-checksum",
             Self::Unexplained => "unexplained",
         }
     }
@@ -308,7 +311,20 @@ impl Repairer {
         })
     }
 
-    /// Like [`Repairer::diagnose`], at no cost for a message whose tree shows that it fits.
+    /// Like [`Repairer::diagnose`], which passes over most batches, but also repairs their checksums.
+    pub fn diagnose_with_batches<'p>(
+        &mut self,
+        options: DecodeOptions<'p>,
+        layout: &MessageLayout<'p>,
+        frame: &[u8],
+    ) -> Option<Diagnosis> {
+        match self.diagnose(options, layout, frame) {
+            Some(diagnosis) if diagnosis.region != Region::Records || diagnosis.is_torn => Some(diagnosis),
+            other => checksums::diagnose(options, layout, frame).or(other),
+        }
+    }
+
+    /// Like [`Repairer::diagnose_with_batches`], at no cost for a message whose tree shows that it fits.
     pub fn diagnose_tree<'p>(
         &mut self,
         tree: &Tree<'p>,
@@ -318,7 +334,7 @@ impl Repairer {
         if tree.verdict() == Verdict::Sound {
             return None;
         }
-        self.diagnose(tree.decode_options()?, layout, frame)
+        self.diagnose_with_batches(tree.decode_options()?, layout, frame)
     }
 
     /// Searches a message, or a payload in it. `None` if that takes too many steps.

@@ -15,8 +15,8 @@ mod schema_values;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use kafkascope_protocol::dissect::{
-    BatchInfo, CodecFraming, DecodeOptions, Fault, Format, Marks, Member, Nesting, Part, PlainRecord, SchemaValue,
-    Scope, Span, Value, Visitor, dissect_value,
+    BatchInfo, CodecFraming, DecodeOptions, Fault, Format, Marks, MaskedValue, Member, Nesting, Part, PlainRecord,
+    SchemaValue, Scope, Span, Value, Visitor, dissect_value,
 };
 use kafkascope_protocol::encode::precision::{WITNESS, has_digits_of_double, is_large};
 use kafkascope_protocol::protocol::{EnumerationId, Field, Plan, Struct, TopicField};
@@ -52,7 +52,8 @@ pub struct JsonWriter<'w, 'p> {
     decoded: DecodedContents,
     /// The timestamp delta of the record that starts next.
     timestamp_delta: i64,
-    has_withheld_bytes: bool,
+    /// Says how to see the bytes that were withheld or masked.
+    withheld_note: Option<&'static str>,
     /// An integer looks as if a tool had rounded it.
     needs_witness: bool,
     pieces: Option<Pieces<'w>>,
@@ -100,7 +101,7 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
             log_offsets: None,
             decoded: DecodedContents::default(),
             timestamp_delta: 0,
-            has_withheld_bytes: false,
+            withheld_note: None,
             needs_witness: false,
             pieces: None,
             taken: 0,
@@ -135,8 +136,7 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
     /// Adds a member that says how to see the bytes that were withheld or masked, if any. The message must have ended.
     #[inline]
     pub fn note_withheld_bytes(&mut self, marks: Marks) {
-        if self.has_withheld_bytes || marks.has(Marks::MASKED_ECHO) {
-            let note = if self.has_withheld_bytes { WITHHELD_NOTE } else { ECHO_NOTE };
+        if let Some(note) = self.withheld_note.or(marks.has(Marks::MASKED_ECHO).then_some(ECHO_NOTE)) {
             member(self.out, b"\"_withheld\":", note);
             self.out.push(b',');
         }
@@ -703,6 +703,11 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
         }
     }
 
+    fn masked_value(&mut self, member: Member<'p>, value: &MaskedValue<'_>, span: Span) {
+        self.withheld_note.get_or_insert(MaskedValue::NOTE);
+        value.report(self, member, span);
+    }
+
     fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {
         self.write_any_value(member, Value::Bytes(Some(value.bytes)));
         if let Member::Field(field) = member {
@@ -722,7 +727,9 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
     }
 
     fn withheld(&mut self, part: Part<'static>, span: Span) {
-        self.has_withheld_bytes |= matches!(part, Part::UnknownTag(..) | Part::Undecoded(_) | Part::Trailing(_));
+        if matches!(part, Part::UnknownTag(..) | Part::Undecoded(_) | Part::Trailing(_)) {
+            self.withheld_note = Some(WITHHELD_NOTE);
+        }
         self.write_part(part, |out, _| withheld(out, span.len));
     }
 

@@ -15,8 +15,8 @@ use kafkascope_base::units::{integer, write_byte_count, write_counted};
 use kafkascope_protocol::datum::special_text;
 pub use kafkascope_protocol::dissect::Framed;
 use kafkascope_protocol::dissect::{
-    BUFFER_PREFIX, Decoded, DecodedValue, Format, Inflated, Member, MessageLayout, Node, NodeKind, Scope, TopicNames,
-    Tree, Value,
+    BUFFER_PREFIX, Decoded, DecodedValue, Format, Inflated, MaskedValue, Member, MessageLayout, Node, NodeKind, Scope,
+    TopicNames, Tree, Value,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, EnumerationId, Plan, SchemaKind, Side};
 
@@ -177,10 +177,25 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
             && let Some(decoded) = self.decoded_content(index, content)
         {
             *line = NodeLine { name: member_name(member), ty: member.ty().as_str().to_owned(), ..decoded };
-            return;
+        } else {
+            self.fill_undecoded_leaf(line, index, leaf, member, audience);
         }
+        if self.tree.masked_bytes(leaf).is_some() {
+            MaskedValue::NOTE.clone_into(&mut line.note);
+        }
+    }
+
+    fn fill_undecoded_leaf(
+        &self,
+        line: &mut NodeLine,
+        index: usize,
+        leaf: &Node<'p>,
+        member: Member<'p>,
+        audience: Audience,
+    ) {
+        let value = self.tree.value(self.frame, leaf);
         self.fill_member(line, member, value_type(member));
-        if let Some(content) = content
+        if let Some(Value::Bytes(Some(content))) = value
             && let Some(note) = schema_note(self.tree, self.frame, index, content)
         {
             line.note = note;

@@ -14,7 +14,6 @@
 //! command lines into comments. Only [`Level::None`] keeps the comments of packets.
 
 mod compress;
-mod connect;
 mod corrections;
 mod draft;
 mod inventory;
@@ -141,7 +140,6 @@ impl<'p> Slicer<'_, 'p> {
         for entry in self.index.entries(0, Step::Forward).take_while(|entry| entry.index <= last).filter(has_secrets) {
             let message = self.message(entry.index, &mut buffer)?;
             redactor.learn(&message);
-            redactor.learn_from_records(&message);
             self.report(0, last)?;
         }
         Ok(())

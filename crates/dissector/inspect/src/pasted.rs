@@ -330,7 +330,8 @@ impl<'a, 'p> Finder<'a, 'p> {
             if envelope.inferred {
                 remarks.push("its start or API is guessed, because earlier data is missing".to_owned());
             } else {
-                let diagnosis = self.repairer.diagnose(self.decoding.with_topics(&topics), &envelope.layout, &frame);
+                let diagnosis =
+                    self.repairer.diagnose_with_batches(self.decoding.with_topics(&topics), &envelope.layout, &frame);
                 diagnosed = diagnosis.map(|diagnosis| Diagnosed { layout: envelope.layout, diagnosis });
             }
             (self.receive)(Found::Item(Box::new(Item {
@@ -463,7 +464,7 @@ impl<'a, 'p> Finder<'a, 'p> {
         };
         let layout = explained.stated.or(certain_layout.filter(|layout| layout.has_size));
         let diagnosed = layout.and_then(|layout| {
-            let diagnosis = self.repairer.diagnose(self.decoding, &layout, bytes)?;
+            let diagnosis = self.repairer.diagnose_with_batches(self.decoding, &layout, bytes)?;
             Some(Diagnosed { layout, diagnosis })
         });
         Ok((self.receive)(Found::Item(Box::new(Item {

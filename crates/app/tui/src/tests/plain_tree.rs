@@ -259,7 +259,7 @@ fn deep_rows_keep_room_for_their_values() {
 fn wrong_checksum_has_both_values_below_the_panes() {
     with_ui(&root().join("tests/data/malformed/crc.pcap"), (120, 35), MONOCHROME, |ui| {
         ui.press("e");
-        ui.assert_shown(&["expected checksum 1990278165 at ", ".crc, found 1990278164"]);
+        ui.assert_shown(&["expected checksum 0x76a13c15 at ", ".crc, found 0x76a13c14"]);
     });
 }
 

@@ -1,7 +1,11 @@
 //! Malformed messages and their repairs.
 
+use kafkascope_base::text::spaced_hex;
 use kafkascope_index::MessageBuffer;
+use kafkascope_protocol::encode::{Record, RecordBatch};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
+use kafkascope_testing::capture::pcapng;
+use kafkascope_testing::twins::{SECRETS, connect};
 
 use super::{MONOCHROME, TestUi, read, with_ui};
 
@@ -65,5 +69,25 @@ fn finds_faults_in_records() {
             assert_eq!(ui.app.list().selected(), Some(number));
             ui.assert_shown(&["fault: expected checksum"]);
         }
+    });
+}
+
+#[test]
+fn repairs_a_checksum_unless_it_is_withheld() {
+    let harmless = RecordBatch::new(0, 0, vec![Record { value: Some(b"first".into()), ..Record::default() }]).encode();
+    let right = spaced_hex(&harmless[17..21]);
+    let frames = [harmless, connect::batch(SECRETS[0], 0)].map(|mut batch| {
+        batch[17..21].reverse();
+        connect::produce(1, 9, &batch)
+    });
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, pcapng(&frames, &[])).unwrap();
+    with_ui(file.path(), (200, 45), MONOCHROME, |ui| {
+        ui.press("g g R");
+        let mistake = format!("topicData[0].partitionData[0].records[0].crc should be {right}, but is little-endian");
+        assert_eq!(ui.notice(), format!("repair 1 of 1: {mistake}"));
+        ui.assert_shown(&["#1 repaired", "(valid)"]);
+        ui.press("G R");
+        assert_eq!(ui.notice(), "there is no repair for this message");
     });
 }

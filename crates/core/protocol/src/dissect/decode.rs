@@ -21,6 +21,7 @@ pub fn dissect<'p, V: Visitor<'p> + ?Sized>(
     visitor: &mut V,
 ) -> DecodeOutcome {
     let mut walker = Walker::new(visitor, layout.truncated, layout.context);
+    walker.unsearched_frame = Some(frame);
     walker.select_policy(layout, frame);
     walker.frame(layout, frame);
     walker.outcome
@@ -42,6 +43,7 @@ pub fn dissect_payload<'p, V: Visitor<'p> + ?Sized>(plan: &'p Plan, payload: &[u
 #[inline(never)]
 pub fn dissect_records<'p, V: Visitor<'p> + ?Sized>(records: &[u8], visitor: &mut V) -> DecodeOutcome {
     let mut walker = Walker::new(visitor, 0, DecodeContext::default());
+    walker.unsearched_frame = Some(records);
     let mut input = Bytes::new(records);
     walker.visitor.enter(Scope::Message, 0);
     if let Some(options) = walker.visitor.options() {
@@ -58,6 +60,7 @@ pub fn dissect_records<'p, V: Visitor<'p> + ?Sized>(records: &[u8], visitor: &mu
 #[inline(never)]
 pub fn dissect_pasted_records<'p>(records: &[u8], visitor: &mut (dyn Visitor<'p> + '_)) -> DecodeOutcome {
     let mut walker = Walker::new(visitor, 0, DecodeContext::default());
+    walker.unsearched_frame = Some(records);
     let mut input = Bytes::new(records);
     walker.visitor.enter(Scope::Message, 0);
     if let Some(options) = walker.visitor.options() {

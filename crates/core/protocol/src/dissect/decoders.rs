@@ -8,8 +8,8 @@ use std::sync::{Arc, OnceLock};
 use crate::record_schemas::registry::Registry;
 use kafkascope_base::units::counted;
 
-use super::ValueRemark;
 use super::format::{FORMATS, Format};
+use super::{MaskedValue, ValueRemark};
 use crate::protocol::Plan;
 use crate::values::framing::RecordPart;
 use crate::values::proto_folder::ProtoFolder;
@@ -27,6 +27,8 @@ pub struct Decoders {
     patience: Patience,
     /// Keys and values that seem to have a schema id, although there is no registry.
     likely_ids: Tally,
+    /// Values whose secrets were masked.
+    masked_values: Tally,
     /// Keys and values with [`ValueRemark::AvroJson`].
     avro_json: Tally,
     /// Keys and values with another [`ValueRemark`].
@@ -202,6 +204,11 @@ impl Decoders {
         &self.likely_ids
     }
 
+    /// Notes whether the secrets in any value were masked.
+    pub(super) fn masked_values(&self) -> &Tally {
+        &self.masked_values
+    }
+
     /// Counts keys and values with this kind of remark.
     pub fn remarks(&self, remark: ValueRemark<'_>) -> &Tally {
         match remark {
@@ -263,7 +270,8 @@ impl Decoders {
             let verb = if count == 1 { "seems" } else { "seem" };
             format!("{} {verb} to start with a schema id; decode with --registry FILE|URL", keys_or_values(count))
         });
-        choices.into_iter().chain(texts).chain(others).chain(hint).collect()
+        let masking = self.masked_values.count().map(|_| MaskedValue::NOTE.to_owned());
+        choices.into_iter().chain(texts).chain(others).chain(hint).chain(masking).collect()
     }
 
     /// Returns the formats and the schemas of a topic's keys and values. The last matching rule wins.

@@ -2,11 +2,13 @@
 
 mod value;
 
+use std::borrow::Cow;
+
 use arrayvec::ArrayString;
 use kafkascope_base::text::escaped;
 
 pub use self::value::ValueFault;
-use super::{Codec, ContainerFault, Cut, InflateError, Span, path_in_text};
+use super::{ChecksumMistake, Codec, ContainerFault, Cut, InflateError, Span, path_in_text};
 use crate::wire::WireErrorKind;
 
 /// Bytes that don't match the layout.
@@ -79,8 +81,10 @@ pub enum FaultKind {
     TooDeep,
     /// The checksum is wrong. Decoding continues.
     Crc {
-        /// The correct checksum.
-        computed: u32,
+        /// The correct checksum. `None` if checksums are withheld, because they would confirm the guess of a secret.
+        computed: Option<u32>,
+        /// What explains the one that was sent.
+        mistake: Option<ChecksumMistake>,
     },
     /// Unknown record format.
     Magic {
@@ -283,7 +287,8 @@ impl Fault {
             FaultKind::TooDeep => "fewer nested structs".to_owned(),
             FaultKind::Value(fault) => fault.expected_and_found().0,
             FaultKind::Container { fault, .. } => fault.expected(),
-            FaultKind::Crc { computed } => format!("checksum {computed}"),
+            FaultKind::Crc { computed: Some(computed), .. } => format!("checksum {computed:#010x}"),
+            FaultKind::Crc { computed: None, .. } => "the checksum of the batch".to_owned(),
             FaultKind::Magic { .. } => "magic 0, 1 or 2".to_owned(),
             FaultKind::BatchLength { min, .. } => format!("a length of at least {min}"),
             FaultKind::RecordCount { expected, .. } => count(expected.into(), "record"),
@@ -322,8 +327,8 @@ impl Fault {
     pub fn found_in(&self, buffer: u32, bytes: &[u8]) -> String {
         let checksum = bytes.get(self.span.start as usize..).and_then(|rest| rest.first_chunk());
         match (self.kind, checksum) {
-            (FaultKind::Crc { .. }, Some(checksum)) if buffer == self.span.buffer => {
-                u32::from_be_bytes(*checksum).to_string()
+            (FaultKind::Crc { computed: Some(_), .. }, Some(checksum)) if buffer == self.span.buffer => {
+                format!("{:#010x}", u32::from_be_bytes(*checksum))
             }
             _ => self.found(),
         }
@@ -378,8 +383,9 @@ impl Fault {
     }
 
     /// Likely causes.
-    pub fn cause(&self) -> &'static str {
-        match self.kind {
+    pub fn cause(&self) -> Cow<'static, str> {
+        Cow::Borrowed(match self.kind {
+            FaultKind::Crc { mistake: Some(mistake), .. } => return format!("the checksum {mistake}").into(),
             _ if self.is_sealed() && self.name.to_lowercase().ends_with("response") => {
                 "the correlation id, the API or a length is wrong; --show-secrets shows the place"
             }
@@ -427,7 +433,7 @@ impl Fault {
                 "decompression stopped to save time and memory; --max-inflate raises the limit"
             }
             FaultKind::Inflate { .. } => "the compressed data is truncated, modified or from another codec",
-        }
+        })
     }
 }
 

@@ -3,6 +3,8 @@
 //! A slice keeps all lengths, so it has asterisks in the place of what it withholds. In a string, they are just its text.
 //! Anywhere else they stand for unknown bytes, and would be read as numbers such as the error code 10794.
 
+use std::ops::Range;
+
 use super::{
     DecodeOptions, Fault, FaultKind, Member, MessageLayout, Part, SecretAccess, Span, Value, Visitor, after_client_id,
     dissect,
@@ -17,10 +19,36 @@ pub const MASK: u8 = b'*';
 /// Fewer asterisks at the end of a body may be a part of a real number.
 const MIN_MASKED_END: usize = 8;
 
+/// The bytes to mask or to search for secrets: those in a range, or all of them if the range doesn't fit. An empty result
+/// would let a wrong range leave a secret where it is.
+pub fn range_or_all(bytes: &mut [u8], range: Range<usize>) -> &mut [u8] {
+    if bytes.get(range.clone()).is_none() {
+        return bytes;
+    }
+    bytes.split_at_mut(range.end).0.split_at_mut(range.start).1
+}
+
 /// Whether there are bytes, and all of them are masked.
 #[inline]
 pub fn is_masked(bytes: &[u8]) -> bool {
     !bytes.is_empty() && bytes.iter().all(|byte| *byte == MASK)
+}
+
+/// Whether a slice has left nothing of a record's key and value. Beside a readable value, `*` is a key like any other.
+#[inline]
+pub fn is_redacted_record(key: Option<&[u8]>, value: Option<&[u8]>) -> bool {
+    match (key.unwrap_or_default(), value.unwrap_or_default()) {
+        ([], only) | (only, []) => is_masked(only),
+        (key, value) => is_masked(key) && is_masked(value),
+    }
+}
+
+/// A quick test that fails for most records that aren't redacted. `fields` start a few numbers before the key.
+#[inline]
+pub(super) fn may_be_redacted_record(fields: &[u8]) -> bool {
+    /// Attributes, two deltas and two lengths, each in its longest form, and one byte of contents.
+    const START: usize = 1 + 10 + 5 + 5 + 5 + 1;
+    fields.get(..START).unwrap_or(fields).contains(&MASK)
 }
 
 /// Whether only the size and the correlation id are left of a response. A slice leaves these of no other bytes.
@@ -137,6 +165,17 @@ mod tests {
         let message = parts.concat();
         let frame = [&(message.len() as u32).to_be_bytes(), &*message].concat();
         masked_end(&catalog, &MessageLayout::new(&catalog, catalog.plan(name, version).unwrap(), side), &frame)
+    }
+
+    #[test]
+    fn a_range_that_does_not_fit_stands_for_all_bytes() {
+        for (start, end, expected) in
+            [(1, 3, b"a**d"), (2, 2, b"abcd"), (2, 5, b"****"), (3, 1, b"****"), (5, 5, b"****")]
+        {
+            let mut bytes = *b"abcd";
+            range_or_all(&mut bytes, start..end).fill(MASK);
+            assert_eq!(&bytes, expected, "{start}..{end}");
+        }
     }
 
     #[test]

@@ -8,6 +8,7 @@ use super::fit::{fit_request, fit_response};
 use super::inflate::{Codec, InflateError, zlib};
 use super::metadata_log::METADATA_LOG;
 use super::schema_value::layout::Candidates;
+use super::secrets::connect::Form;
 use super::state::{DecodeState, SecretPolicy, ValueSchema};
 use super::token::MAX_TOKEN;
 use super::topic_schemas::TopicSchemas;
@@ -155,7 +156,8 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                 Content::Payload(plan) => self.payload_members(&mut inside, plan),
                 Content::Compressed(plan, codec) => {
                     let compression = Compression { codec, magic: NEWEST_MAGIC, records: None };
-                    self.decompress(&mut inside, compression, options, |walker, inside| {
+                    let decompressed = self.decompress(inside, compression, options);
+                    self.read_decompressed(&mut inside, decompressed, |walker, inside| {
                         if walker.payload_members(inside, plan).is_ok() {
                             walker.emit_rest(inside, Part::Trailing);
                         }
@@ -227,7 +229,10 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             }
             None => {
                 opaque(self);
-                ValueSchema::Unknown
+                if self.secret_policy != SecretPolicy::HideSecrets {
+                    return ValueSchema::Unknown;
+                }
+                Form::of(bytes).map_or(ValueSchema::Unknown, ValueSchema::Connect)
             }
         }
     }
@@ -243,7 +248,8 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     ) {
         let catalog = options.catalog;
         let plan = match schema {
-            ValueSchema::Unknown => None,
+            ValueSchema::Connect(form) if self.emit_masked(Member::Field(field), (form, bytes), at, options) => return,
+            ValueSchema::Unknown | ValueSchema::Connect(_) => None,
             ValueSchema::Name(name) => payload_plan(catalog, name, bytes),
             ValueSchema::Metadata(module) => {
                 let schema =
@@ -271,6 +277,10 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             || self.secret_policy == SecretPolicy::HideSecrets && self.state.may_hold_secrets()
         {
             self.visitor.value(member, Value::Withheld(bytes.len() as u32), at);
+            return;
+        }
+        if self.state.is_redacted && !bytes.is_empty() {
+            self.visitor.redacted(member, bytes, at);
             return;
         }
         let format = if part == RecordPart::Key { self.state.formats.key } else { self.state.formats.value };

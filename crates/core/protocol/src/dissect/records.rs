@@ -2,6 +2,7 @@
 
 mod batch;
 pub(super) mod batch_info;
+pub(super) mod checksum;
 pub(super) mod compressed;
 pub(super) mod framing;
 mod message;
@@ -12,10 +13,11 @@ use std::mem;
 
 use super::state::Alignment;
 use super::walk::{Halt, Walker};
-use super::{DecodeOptions, FaultKind, Member, Part, Scope, Value, Visitor};
+use super::{DecodeOptions, FaultKind, Member, Part, Scope, Span, Value, Visitor};
 use crate::protocol::{Element, Field, Plan, Struct, Type};
 use crate::wire::batch::{LOG_OVERHEAD, offset_and_length};
 use crate::wire::{self, Bytes, WireErrorKind};
+use checksum::{ChecksumMistake, checksum};
 use framing::{LENGTH_OFFSET, MAGIC_OFFSET, NextBatch, next_batch};
 
 pub use batch_info::BatchInfo;
@@ -193,11 +195,29 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         // Finding a whole batch shows that the decoder is in step, whatever came before.
         let outer_alignment = mem::replace(&mut self.alignment, Alignment::InStep);
         if self.push_path(member, start).is_ok() {
-            read(self);
+            self.with_own_policy(read);
             self.path.pop();
         }
         self.leave_sized(outer_alignment);
         self.complete = was_complete;
+    }
+
+    /// Calls `read` for a batch, whose secrets are no reason to withhold anything after it.
+    #[inline]
+    fn with_own_policy(&mut self, read: impl FnOnce(&mut Self)) {
+        let secret_policy = self.secret_policy;
+        let withholds_checksums = self.withholds_checksums;
+        read(self);
+        self.secret_policy = secret_policy;
+        self.withholds_checksums = withholds_checksums;
+    }
+
+    /// Reports that the checksum of a batch or legacy message is wrong.
+    #[cold]
+    fn checksum_fault(&mut self, field: &'p Field, at: Span, batch: &[u8], magic: u8) {
+        let computed = if self.withholds_checksums { None } else { Some(checksum(batch, magic)) };
+        let mistake = if self.visitor.checks_only() { None } else { ChecksumMistake::of(batch, magic) };
+        self.member_fault(Member::Field(field), at, FaultKind::Crc { computed, mistake });
     }
 
     /// Reports a batch truncated by the response's size limit. In a request, that is a fault.

@@ -13,16 +13,19 @@
 //!    was too small.
 //! 5. They are a response that has a broker's token, or that doesn't fit its request but is exactly a response with a secret.
 //! 6. They are an error message's copy of a secret of its connection. It is [masked](echoes) before the frame is decoded.
+//! 7. They are a secret in a record of [Kafka Connect](connect), or [would give one away](records).
 //!
 //! All else is shown. [`SecretPolicy`] follows from a message's layout, and withholds single values. [`SecretEvidence`] is found in
 //! its bytes and its connection, and withholds undecoded bytes or [seals](seal) a message. Neither changes whether the
 //! message has a fault.
 
 pub(super) mod client_id;
+pub(super) mod connect;
 pub(super) mod echoes;
 pub(super) mod embedded;
 pub(super) mod evidence;
 pub(super) mod lookalike;
+pub(super) mod records;
 pub(super) mod responses;
 mod seal;
 pub(super) mod set;
@@ -90,6 +93,11 @@ impl SecretPolicy {
             Walker::new(probe, 0, DecodeContext::default()).standalone_payload(plan, payload);
         })
     }
+}
+
+fn builtin_catalog() -> &'static Catalog {
+    static BUILTIN: LazyLock<Catalog> = LazyLock::new(Catalog::builtin);
+    &BUILTIN
 }
 
 /// The `ConfigResourceType` of log levels.
@@ -275,8 +283,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// The schemas with which bytes are compared for evidence. A visitor without options brings none.
     #[cold]
     fn catalog_for_evidence(&self) -> &'p Catalog {
-        static BUILTIN: LazyLock<Catalog> = LazyLock::new(Catalog::builtin);
-        self.visitor.options().map_or_else(|| &*BUILTIN, |options| options.catalog)
+        self.visitor.options().map_or_else(|| builtin_catalog(), |options| options.catalog)
     }
 
     /// Treats the rest of the message as one that may hold secrets.
@@ -332,7 +339,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         let is_withheld = match self.secret_policy {
             SecretPolicy::HideAll => true,
             SecretPolicy::HideSecrets if !self.is_request || !self.complete => true,
-            _ => self.contains_secret(bytes),
+            _ => self.contains_secret(bytes) || self.may_be_secret_record(Part::UnknownTag(tag, bytes)),
         };
         if is_withheld {
             self.visitor.withheld(Part::UnknownTag(tag, &[]), span);
@@ -358,7 +365,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
 
     /// Reports undecoded bytes, or only their span if they may contain a secret.
     pub(super) fn emit_undecoded(&mut self, part: Part<'_>, span: Span) {
-        if self.secret_policy == SecretPolicy::ShowAll {
+        if self.secret_policy == SecretPolicy::ShowAll && !self.may_be_secret_record(part) {
             self.visitor.part(part, span);
         } else {
             self.visitor.withheld(part.without_bytes(), span);

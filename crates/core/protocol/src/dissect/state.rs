@@ -4,10 +4,12 @@ use super::DecodeOptions;
 use super::context::{DecodeContext, ShortName};
 use super::decoders::Formats;
 use super::inflate::Codec;
+use super::secrets::connect::Form;
 use crate::protocol::{PayloadCondition, Sensitivity, TopicFormat};
 
 /// Facts from earlier fields of the message that determine how later ones are decoded.
 #[derive(Debug, Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct DecodeState {
     /// Format of the current topic's records.
     pub(super) topic: Option<TopicFormat>,
@@ -21,6 +23,8 @@ pub(super) struct DecodeState {
     pub(super) codec: Codec,
     /// The message is enclosed in an Envelope message.
     pub(super) in_envelope: bool,
+    /// A slice has masked the key and the value of the current record.
+    pub(super) is_redacted: bool,
     /// Whether the current configuration holds a secret.
     pub(super) sensitivity: Sensitivity,
     /// The message marks the current configuration as sensitive.
@@ -83,6 +87,8 @@ pub(super) enum ValueSchema<'p> {
     Name(&'p str),
     /// The value starts with its record type. Holds the module that defines the record types.
     Metadata(&'static str),
+    /// The value has no schema, but may have secrets of Kafka Connect.
+    Connect(Form),
 }
 
 /// Whether the decoder can trust its position in the current part.

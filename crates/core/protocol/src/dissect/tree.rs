@@ -1,13 +1,14 @@
 //! A decoded message as a flat list of nodes in wire order. Values are decoded again from the bytes when needed.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::reporting::format_path;
 use super::schema_value::exceeds_limit;
 use super::{
-    ContainerRow, DecodeOptions, Fault, FaultKind, Format, InflateError, Member, Part, Reading, SchemaValue, Scope,
-    Span, Value, Verdict, Visitor, value_of,
+    ContainerRow, DecodeOptions, Fault, FaultKind, Format, InflateError, MaskedValue, Member, Part, Reading,
+    SchemaValue, Scope, Span, Value, Verdict, Visitor, value_of,
 };
 use crate::protocol::{Plan, Type};
 use crate::values::framing::likely_id;
@@ -38,6 +39,8 @@ pub struct Tree<'p> {
     records: Vec<RecordNode>,
     /// The payloads whose bytes are withheld as a whole, although their fields may be shown. Sorted by index.
     withheld_payloads: Vec<u32>,
+    /// What may be shown of the withheld values that only have some secrets, by their buffer and offset.
+    masked_values: BTreeMap<(u32, u32), Vec<u8>>,
     /// Cancels decoding when set.
     cancel: Option<Arc<AtomicBool>>,
 }
@@ -198,10 +201,21 @@ impl<'p> Tree<'p> {
         if !node.is_withheld {
             return value_of(member.ty(), bytes);
         }
+        if let Some(masked) = self.masked_bytes(node) {
+            return Some(Value::Bytes(Some(masked)));
+        }
         Some(match value_of(member.ty(), bytes)? {
             Value::Int(_) | Value::Uint(_) | Value::Float(_) => Value::Withheld(node.span.len),
             value => Value::Withheld(value.len()),
         })
+    }
+
+    /// The bytes of a withheld node with asterisks in place of its secrets, if it is a [`MaskedValue`].
+    pub fn masked_bytes(&self, node: &Node<'_>) -> Option<&[u8]> {
+        if !node.is_withheld || !matches!(node.kind, NodeKind::Value(_)) {
+            return None;
+        }
+        self.masked_values.get(&(node.span.buffer, node.span.start)).map(Vec::as_slice)
     }
 
     /// Decompressed buffers, starting with number 1.
@@ -479,6 +493,7 @@ impl Default for Tree<'_> {
             switches: Vec::new(),
             records: Vec::new(),
             withheld_payloads: Vec::new(),
+            masked_values: BTreeMap::new(),
             cancel: None,
         }
     }
@@ -540,6 +555,12 @@ impl<'p> Visitor<'p> for Tree<'p> {
     fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, span: Span) {
         self.formats.push((self.nodes.len() as u32, format));
         self.value(member, Value::Bytes(Some(bytes)), span);
+    }
+
+    fn masked_value(&mut self, member: Member<'p>, value: &MaskedValue<'_>, span: Span) {
+        self.formats.extend(value.format.map(|format| (self.nodes.len() as u32, format)));
+        self.masked_values.insert((span.buffer, span.start), value.bytes.to_vec());
+        self.push_withheld(NodeKind::Value(member), span);
     }
 
     fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {

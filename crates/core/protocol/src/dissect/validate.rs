@@ -14,6 +14,7 @@ use std::ops::Range;
 
 use super::BatchInfo;
 use super::records::framing::{NextBatch, next_batch};
+use super::secrets::records::batches_have_secret;
 use crate::wire::Bytes;
 use crate::wire::batch::{LOG_OVERHEAD, batch_header};
 
@@ -107,6 +108,7 @@ pub fn validate(records: &[u8], carrier: Carrier) -> Validation {
 #[derive(Debug, Clone, Copy)]
 pub struct Validator {
     max_inflate: Option<u32>,
+    shows_secrets: bool,
     compressed_bytes: u32,
     inflated_bytes: u32,
 }
@@ -114,14 +116,20 @@ pub struct Validator {
 impl Validator {
     /// See [`DecodeOptions::max_inflate`](super::DecodeOptions::max_inflate).
     pub fn new(max_inflate: Option<u32>) -> Self {
-        Self { max_inflate, compressed_bytes: 0, inflated_bytes: 0 }
+        Self { max_inflate, shows_secrets: false, compressed_bytes: 0, inflated_bytes: 0 }
+    }
+
+    /// Whether flaws may name the checksums of a batch with a secret.
+    #[must_use]
+    pub fn showing_secrets(self, shows_secrets: bool) -> Self {
+        Self { shows_secrets, ..self }
     }
 
     /// Checks all batches and records of a field. `visit` gets each record when it is read, so its batch may still turn out to be
     /// corrupt.
     pub fn validate(&mut self, records: &[u8], carrier: Carrier, visit: &mut dyn FnMut(&ReadRecord<'_>)) -> Validation {
         let found = Validation::default();
-        let mut check = Check { validator: self, visit, found, carrier, index: 0, start: 0, previous: None };
+        let mut check = Check { validator: self, records, visit, found, carrier, index: 0, start: 0, previous: None };
         while let Some(rest) = records.get(check.start..).filter(|rest| !rest.is_empty()) {
             let Some(size) = check.batch(rest) else { break };
             check.index += 1;
@@ -143,6 +151,7 @@ const MAGIC: Place<'_> = ("magic", 16..17);
 
 struct Check<'v> {
     validator: &'v mut Validator,
+    records: &'v [u8],
     visit: &'v mut dyn FnMut(&ReadRecord<'_>),
     found: Validation,
     carrier: Carrier,
@@ -211,6 +220,14 @@ impl Check<'_> {
                 self.add(Gravity::Corrupt, "length", ("", 0..rest.len()), text);
             }
         }
+    }
+
+    /// Whether the current batch has a secret, whose guess a checksum would confirm.
+    #[cold]
+    fn withholds_checksums(&self) -> bool {
+        let rest = self.records.get(self.start..).unwrap_or(self.records);
+        !self.validator.shows_secrets
+            && BatchInfo::batches(rest).next().is_none_or(|(_, batch)| batches_have_secret(batch))
     }
 
     fn has_broken(&self, rule: &str) -> bool {

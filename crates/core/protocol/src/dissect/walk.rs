@@ -107,6 +107,10 @@ pub(super) struct Walker<'w, 'p, V: ?Sized> {
     pub(super) secret_policy: SecretPolicy,
     /// A batch has a secret, so the checksums of batches are withheld too.
     pub(super) withholds_checksums: bool,
+    /// The frame, until undecoded bytes are a reason to search it for a record with a secret.
+    pub(super) unsearched_frame: Option<&'w [u8]>,
+    /// That search has found one.
+    pub(super) has_secret_record: bool,
     pub(super) outcome: DecodeOutcome,
     pub(super) alignment: Alignment,
     /// Set if the keys or values of the current topic may have schemas.
@@ -142,6 +146,8 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             state: DecodeState::new(&context),
             secret_policy: SecretPolicy::ShowAll,
             withholds_checksums: false,
+            unsearched_frame: None,
+            has_secret_record: false,
             outcome: DecodeOutcome::default(),
             alignment: Alignment::InStep,
             schemas: None,
@@ -352,7 +358,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             _ => false,
         };
         if !is_handled {
-            self.emit(member, value, at);
+            self.emit(member, self.without_secret_record(value), at);
         }
         if !nullable && matches!(value, Value::String(None) | Value::Bytes(None) | Value::Records(None)) {
             self.member_fault(member, at, FaultKind::Null);

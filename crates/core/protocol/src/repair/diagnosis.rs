@@ -95,6 +95,10 @@ impl Diagnosis {
         self.is_searched && self.repairs.is_empty()
     }
 
+    fn repairs_checksums(&self) -> bool {
+        self.repairs.iter().flat_map(|repair| &repair.mistakes).any(|mistake| mistake.kind == Kind::Checksum)
+    }
+
     /// A clause that says what is wrong.
     pub fn text(&self) -> String {
         if let Some(repair) = self.sure_repair() {
@@ -117,6 +121,7 @@ impl Diagnosis {
         }
         let Mistake { span, expected, .. } = self.first();
         match expected {
+            _ if self.repairs_checksums() => text,
             Some(expected) if span.buffer == 0 && span.len > 0 && (1..=MAX_BYTES).contains(&expected.len()) => {
                 format!("{text}; expected {} at 0x{:04x}", spaced_hex(expected), span.start)
             }
@@ -159,7 +164,10 @@ impl Diagnosis {
         } else if self.is_torn {
             add("mistake", &self.symptom.text, None);
         } else if self.is_searched || !self.repairs.is_empty() {
-            add("fault", &self.symptom.text, None);
+            // Its repair has the same bytes.
+            if !self.repairs_checksums() {
+                add("fault", &self.symptom.text, None);
+            }
             for repair in &self.repairs {
                 add("possible mistake", &repair.text(), Some(repair));
             }
@@ -179,6 +187,9 @@ impl Diagnosis {
         }
         if self.is_torn {
             return Some("A client that gives up on a write must close the connection.".to_owned());
+        }
+        if self.repairs_checksums() {
+            return Some("Either the checksum is wrong, or the batch was changed after it was computed.".to_owned());
         }
         if self.is_over_budget {
             let text = "There are too many such messages, so this one wasn't searched for a repair; use show -m.";

@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use crate::dissect::{
-    DecodeOptions, Fault, FaultKind, Member, MessageLayout, Part, Scope, Span, Value, Verdict, Visitor, dissect,
-    format_path,
+    DecodeOptions, Fault, FaultKind, Member, MessageLayout, Part, Scope, Span, Value, Verdict, Visitor,
+    batches_have_secret, dissect, format_path,
 };
 use crate::protocol::Plan;
 
@@ -58,8 +58,10 @@ pub(super) struct Inspection<'p> {
     pub(super) withheld: Vec<Range<u32>>,
     /// The contents of records fields.
     pub(super) records: Vec<Range<u32>>,
+    /// Those of them whose batches were passed over.
+    unopened: Vec<Range<u32>>,
     pub(super) body_start: u32,
-    mistakes: Vec<Fault>,
+    pub(super) mistakes: Vec<Fault>,
     path: Vec<Member<'p>>,
     payloads: Vec<Payload<'p>>,
     in_records: bool,
@@ -83,6 +85,7 @@ impl<'p> Inspection<'p> {
             problem: None,
             withheld: Vec::new(),
             records: Vec::new(),
+            unopened: Vec::new(),
             body_start: 0,
             mistakes: Vec::new(),
             path: Vec::new(),
@@ -90,6 +93,13 @@ impl<'p> Inspection<'p> {
             in_records: false,
         };
         dissect::<dyn Visitor<'p>>(layout, frame, &mut inspection);
+        if inspection.problem.is_some() && !options.show_secrets {
+            // The bytes around a mistake are shown, and may be the end of a record.
+            let has_secret = |range: &Range<u32>| {
+                frame.get(range.start as usize..range.end as usize).is_none_or(batches_have_secret)
+            };
+            inspection.withheld.extend(std::mem::take(&mut inspection.unopened).into_iter().filter(has_secret));
+        }
         inspection
     }
 
@@ -144,7 +154,11 @@ impl<'p> Visitor<'p> for Inspection<'p> {
     fn value(&mut self, _: Member<'p>, value: Value<'_>, span: Span) {
         match value {
             Value::Withheld(_) => self.withhold(span),
-            Value::Records(Some(records)) => self.records.push(span.end() - records.len() as u32..span.end()),
+            Value::Records(Some(records)) => {
+                let contents = span.end() - records.len() as u32..span.end();
+                self.records.push(contents.clone());
+                self.unopened.push(contents);
+            }
             _ => {}
         }
     }

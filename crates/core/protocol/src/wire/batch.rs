@@ -10,7 +10,9 @@ use nom::combinator::{cond, eof, verify};
 use nom::sequence::preceded;
 
 use super::number::{be_i16, be_i32, be_i64, be_u8, be_u32};
-use super::{Bytes, Parsed, WireError, WireErrorKind, complete, failed, int8, int16, int32, sized, varint, varlong};
+use super::{
+    Bytes, Parsed, WireError, WireErrorKind, complete, failed, int8, int16, int32, length32, sized, varint, varlong,
+};
 
 /// Size of the offset and length that all formats start with.
 pub const LOG_OVERHEAD: usize = 12;
@@ -94,6 +96,15 @@ pub fn message_header(input: Bytes<'_>) -> Parsed<'_, MessageHeader> {
     let (input, (crc, magic, attributes)) = complete(input, (be_u32(), magic(0..=1), be_u8()))?;
     let (input, timestamp) = complete(input, cond(magic == 1, be_i64()))?;
     Ok((input, MessageHeader { offset, message_size, crc, magic, attributes, timestamp }))
+}
+
+/// The key and the value of a message in format 0 or 1, which have to end it.
+#[inline]
+pub fn legacy_record(input: Bytes<'_>) -> Parsed<'_, [Option<&[u8]>; 2]> {
+    let (input, _) = message_header(input)?;
+    let (input, key) = sized(input, length32)?;
+    let (input, value) = sized(input, length32)?;
+    Ok((eof(input)?.0, [key, value]))
 }
 
 #[inline]

@@ -2,8 +2,8 @@
 
 use kafkascope_protocol::datum;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, DecodedValue, Fault, Format, Member, Nesting, PlainRecord, SchemaValue, Scope, Span, Value,
-    ValueProblem, Visitor,
+    DecodeOptions, DecodedValue, Fault, Format, MaskedValue, Member, Nesting, PlainRecord, SchemaValue, Scope, Span,
+    Value, ValueProblem, Visitor,
 };
 use kafkascope_protocol::protocol::{self, Plan};
 use kafkascope_protocol::values::FailureKind;
@@ -374,6 +374,10 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
         {
             self.look_into_plain(part, bytes);
         }
+    }
+
+    fn masked_value(&mut self, member: Member<'p>, value: &MaskedValue<'_>, span: Span) {
+        value.report(self, member, span);
     }
 
     fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use kafkascope_protocol::datum::may_be_envelope;
 use kafkascope_protocol::dissect::{
-    self, BatchInfo, DecodeOptions, DecodedValue, Fault, FaultKind, FaultSummary, Format, Member, Nesting, Part,
-    PlainRecord, SchemaValue, Scope, Span, TopicNames, Value, Visitor, Withheld, dissect, uuid_text,
+    self, BatchInfo, DecodeOptions, DecodedValue, Fault, FaultKind, FaultSummary, Format, MaskedValue, Member, Nesting,
+    Part, PlainRecord, SchemaValue, Scope, Span, TopicNames, Value, Visitor, Withheld, dissect, uuid_text,
 };
 use kafkascope_protocol::protocol::{Field, Meaning, Plan, Side};
 use kafkascope_protocol::values::Tally;
@@ -489,6 +489,13 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
             *decoded = decode();
         } else if self.decoding == Decoding::Wanted {
             self.record.headers_decoded.push((self.record.headers.len().saturating_sub(1), decode()));
+        }
+    }
+
+    fn masked_value(&mut self, member: Member<'p>, value: &MaskedValue<'_>, span: Span) {
+        value.report(self, member, span);
+        if let Some(decoded) = self.decoded(Some(RecordPart::Value)) {
+            decoded.note = Some(MaskedValue::NOTE.to_owned());
         }
     }
 

@@ -50,7 +50,7 @@ pub fn write_faults(out: &mut Vec<u8>, faults: &[Fault]) {
         write_location(out, fault);
         member(out, b",\"expected\":", &fault.expected());
         member(out, b",\"found\":", &fault.found());
-        member(out, b",\"cause\":", fault.cause());
+        member(out, b",\"cause\":", &fault.cause());
         out.extend_from_slice(b"},");
     }
     close_bracket(out, b']');

@@ -27,7 +27,7 @@ impl<'p> TreeFormatter<'_, 'p> {
             name: format!("{FAULT_MARK}{name}"),
             ty: format!("{ty}:"),
             value: format!("expected {}, found {found}", fault.expected()),
-            note: fault.cause().to_owned(),
+            note: fault.cause().into_owned(),
         };
     }
 

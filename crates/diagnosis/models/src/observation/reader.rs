@@ -377,6 +377,7 @@ impl ObservationReader<'_> {
 
 fn new_validator(options: Option<&DecodeOptions<'_>>) -> Validator {
     Validator::new(options.and_then(|options| options.max_inflate))
+        .showing_secrets(options.is_some_and(|options| options.show_secrets))
 }
 
 fn select(plan: &Plan, side: Side, needs: Needs) -> Selection<'_, Field> {

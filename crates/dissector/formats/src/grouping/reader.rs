@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 use kafkascope_pipeline::{LARGE, Part, Renderer, Rows};
 use kafkascope_protocol::dissect::{
-    BatchInfo, DecodeOptions, Fault, FaultSummary, Format, Interest, Member, Nesting, PlainRecord, SchemaValue, Scope,
-    Span, TopicId, Value, Visitor, dissect,
+    BatchInfo, DecodeOptions, Fault, FaultSummary, Format, Interest, MaskedValue, Member, Nesting, PlainRecord,
+    SchemaValue, Scope, Span, TopicId, Value, Visitor, dissect,
 };
 use kafkascope_protocol::protocol::{self, Plan, Side};
 use kafkascope_protocol::repair::Repairer;
@@ -375,6 +375,21 @@ impl<'p> Visitor<'p> for Reader<'_, 'p> {
     fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, span: Span) {
         self.formatted(member, bytes, format);
         self.value(member, Value::Bytes(Some(bytes)), span);
+    }
+
+    fn masked_value(&mut self, member: Member<'p>, value: &MaskedValue<'_>, span: Span) {
+        value.report(self, member, span);
+    }
+
+    fn redacted(&mut self, member: Member<'p>, bytes: &[u8], span: Span) {
+        let value = Value::Bytes(Some(bytes));
+        if self.grouping.lists {
+            return self.value(member, value, span);
+        }
+        // Different keys of one length would fall into one row.
+        if let Some(record) = &mut self.record {
+            record.size += self.cursor.record_bytes(member, value);
+        }
     }
 
     fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {

@@ -9,15 +9,13 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::ValueEnum;
 use kafkascope_base::units::counted;
 use kafkascope_protocol::dissect::{
-    BatchInfo, DecodeOptions, Fault, FaultKind, MASK, Marks, Member, MessageLayout, Part, Scope, SecretSet, Span,
-    Value, Visitor, dissect, fits_exactly, is_client_id,
+    BatchInfo, DecodeOptions, Fault, FaultKind, MASK, Marks, MaskedValue, Member, MessageLayout, Part, Scope,
+    SecretSet, Span, Value, Visitor, dissect, fits_exactly, is_client_id, range_or_all,
 };
 use kafkascope_protocol::protocol::{Field, FieldRole, Plan, Secret, Side, Type};
-use kafkascope_query::filter::record::part_of;
 use kafkascope_traffic::conversation::Message;
 
 use super::compress::compress_to;
-use super::connect;
 use super::names::Names;
 use super::pseudonyms::Pseudonyms;
 
@@ -106,8 +104,8 @@ pub struct Redactor<'p> {
     pub(super) secrets: Arc<SecretSet>,
     pub(super) names: Arc<Names>,
     pub(super) pseudonyms: Arc<Pseudonyms>,
-    /// The capture has records of Kafka Connect with secrets, which may be too short for `secrets`.
-    has_connect_records: bool,
+    /// The decoder withholds something in the capture's batches. It may be too short for `secrets`, or not be decoded.
+    has_secret_records: bool,
     /// A redacted message may have had a secret in its own field that wasn't [learned](Redactor::learn).
     pub(super) has_seen_secret: bool,
     pub withheld: Withheld,
@@ -127,7 +125,7 @@ impl<'p> Redactor<'p> {
             secrets,
             names,
             pseudonyms: Arc::default(),
-            has_connect_records: false,
+            has_secret_records: false,
             has_seen_secret: false,
             withheld: Withheld::default(),
             is_checking: false,
@@ -135,27 +133,20 @@ impl<'p> Redactor<'p> {
         }
     }
 
-    /// Collects the secrets of a message, which are then withheld wherever they occur.
+    /// Collects the secrets of a message, which are then withheld wherever they occur. That decompresses all its records.
     pub(super) fn learn(&mut self, message: &Message<'_, 'p>) {
         let may_have = |body: &Plan| body.has_secrets() || body.has_records();
         if message.layout.context.may_hold_secrets || message.layout.body.is_some_and(may_have) {
-            let options = self.decoding.with_topics(message.topics).ignoring_batches();
+            let options = DecodeOptions { internal_only: false, ..self.decoding.with_topics(message.topics) };
             // The secret of a sealed request is mostly still in its own field.
             let layout = MessageLayout { marks: message.layout.marks.without(Marks::SEALED), ..message.layout };
             Editor::new(self, options, true).run(&layout, message.frame);
         }
     }
 
-    /// Collects the secrets of Kafka Connect in the records of a message. That decompresses all of them.
-    pub(super) fn learn_from_records(&mut self, message: &Message<'_, 'p>) {
-        if message.layout.body.is_some_and(Plan::has_records) {
-            self.has_connect_records |= connect::learn(message, self.decoding, Arc::make_mut(&mut self.secrets));
-        }
-    }
-
     /// Whether the records of applications may have something to withhold at any level.
     fn searches_records(&self) -> bool {
-        !self.secrets.is_empty() || self.has_connect_records
+        !self.secrets.is_empty() || self.has_secret_records
     }
 
     /// The replacement for a name that contains a secret. `None` if the name is kept.
@@ -263,7 +254,6 @@ struct Editor<'e, 'r, 'm> {
     may_have_records: bool,
     /// Records are withheld, and the message is a request in which a wrong length may have put them into a string.
     checks_strings: bool,
-    connect: connect::Records,
 }
 
 struct Buffer {
@@ -291,7 +281,6 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
             end: None,
             may_have_records: true,
             checks_strings: false,
-            connect: connect::Records::default(),
         }
     }
 
@@ -329,11 +318,23 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
         self.buffers.get(1).map_or(offset, |buffer| buffer.source.start)
     }
 
-    /// Overwrites bytes, and returns whether they were different.
-    fn write(&mut self, start: u32, new: impl IntoIterator<Item = u8>) -> bool {
+    /// The last bytes of a span in the current buffer, or all of that buffer if they aren't in it.
+    fn tail(&mut self, span: Span, length: u32) -> &[u8] {
+        let Some(buffer) = self.buffers.last_mut() else { return &[] };
+        range_or_all(&mut buffer.bytes, span.end().saturating_sub(length) as usize..span.end() as usize)
+    }
+
+    /// Overwrites bytes, and returns whether they were different. If they don't fit, the whole buffer is masked.
+    fn write(&mut self, start: u32, new: impl IntoIterator<Item = u8, IntoIter: ExactSizeIterator>) -> bool {
         let Some(buffer) = self.buffers.last_mut().filter(|_| !self.is_learning) else { return false };
+        let new = new.into_iter();
+        let Some(old) = buffer.bytes.get_mut(start as usize..start as usize + new.len()) else {
+            buffer.bytes.fill(MASK);
+            buffer.is_changed = true;
+            return true;
+        };
         let mut is_changed = false;
-        for (old, new) in buffer.bytes.iter_mut().skip(start as usize).zip(new) {
+        for (old, new) in old.iter_mut().zip(new) {
             is_changed |= *old != new;
             *old = new;
         }
@@ -356,9 +357,7 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
     fn mask_partial_batch(&mut self, span: Span) {
         const LENGTH: std::ops::Range<usize> = 8..12;
         const MAGIC: usize = 16;
-        let Some(buffer) = self.buffers.last() else { return };
-        let old = buffer.bytes.get(span.start as usize..span.end() as usize).unwrap_or_default();
-        let masked = old.iter().enumerate().map(|(offset, byte)| match offset {
+        let masked = self.tail(span, span.len).iter().enumerate().map(|(offset, byte)| match offset {
             _ if LENGTH.contains(&offset) || offset == MAGIC => *byte,
             ..MAGIC => 0,
             _ => MASK,
@@ -377,7 +376,7 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
             return;
         };
         let end = buffer.bytes.len().min(end as usize);
-        let count = buffer.bytes.get_mut(start as usize..end).map_or(0, |part| mask(&self.redactor.secrets, part));
+        let count = mask(&self.redactor.secrets, range_or_all(&mut buffer.bytes, start as usize..end));
         buffer.is_changed |= count > 0;
         self.redactor.withheld.repeated += count;
     }
@@ -395,16 +394,6 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
         if let Some(pseudonym) = self.redactor.pseudonym(name) {
             self.write(span.end().saturating_sub(name.len() as u32), pseudonym);
             self.redactor.withheld.repeated += 1;
-        }
-    }
-
-    /// Masks the secrets in a key or value of Kafka Connect.
-    fn mask_connect_secrets(&mut self, member: Member<'_>, span: Span, bytes: &[u8]) {
-        let Some(part) = part_of(member) else { return };
-        let start = span.end().saturating_sub(bytes.len() as u32);
-        for secret in self.connect.secrets_in(part, bytes, self.options.catalog) {
-            let is_masked = self.write(start + secret.start as u32, std::iter::repeat_n(MASK, secret.len()));
-            self.redactor.withheld.secrets += u64::from(is_masked);
         }
     }
 
@@ -505,6 +494,8 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
 
     fn value(&mut self, member: Member<'m>, value: Value<'_>, span: Span) {
         let level = self.level();
+        self.redactor.has_secret_records |=
+            self.is_learning && self.is_in_record() && matches!(value, Value::Withheld(_));
         // Without the claims, the rest of a JSON Web Token is worthless, even if it isn't signed.
         let is_claims = member.field().is_some_and(|field| &*field.path == "SaslOauthbearer.Pairs.Claims");
         if self.is_learning {
@@ -514,10 +505,8 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
                 Value::String(Some(claims)) if is_claims => claims.len() as u32,
                 _ => return,
             };
-            let Some(buffer) = self.buffers.last() else { return };
-            let range = span.end().saturating_sub(length) as usize..span.end() as usize;
-            let secret = buffer.bytes.get(range).unwrap_or_default();
-            Arc::make_mut(&mut self.redactor.secrets).add(secret);
+            let secret = self.tail(span, length).to_vec();
+            Arc::make_mut(&mut self.redactor.secrets).add(&secret);
             return;
         }
         self.redactor.has_seen_secret |= is_claims || matches!(value, Value::Withheld(_));
@@ -567,13 +556,24 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
             Value::String(Some(name)) if level < Level::All && is_name(member) && !self.redactor.is_verifying => {
                 self.disguise(span, name);
             }
-            Value::String(Some(text)) => self.scrub_text(span, text),
-            Value::Bytes(bytes) => {
-                self.mask_connect_secrets(member, span, bytes.unwrap_or_default());
-                self.scrub_text(span, bytes.unwrap_or_default());
-            }
+            Value::String(Some(text)) | Value::Bytes(Some(text)) => self.scrub_text(span, text),
             _ => {}
         }
+    }
+
+    fn masked_value(&mut self, member: Member<'m>, value: &MaskedValue<'_>, span: Span) {
+        let length = value.bytes.len() as u32;
+        if self.is_learning {
+            let sent = self.tail(span, length).to_vec();
+            return value.add_secrets_to(Arc::make_mut(&mut self.redactor.secrets), &sent);
+        }
+        self.write(span.end().saturating_sub(length), value.bytes.iter().copied());
+        self.redactor.withheld.secrets += value.count() as u64;
+        value.report(self, member, span);
+    }
+
+    fn takes_plain_records(&self) -> bool {
+        self.is_learning
     }
 
     fn part(&mut self, part: Part<'_>, span: Span) {
@@ -592,6 +592,7 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
     fn withheld(&mut self, part: Part<'static>, span: Span) {
         match part {
             Part::Compressed(_) => self.compressed = span,
+            Part::Partial(_) if self.is_learning => self.redactor.has_secret_records = true,
             Part::Partial(_) => self.mask_partial_batch(span),
             _ => self.mask_undecoded(span, span.len),
         }

@@ -41,7 +41,7 @@ impl<'p> Item<'p> {
         let mut item = Self::detached(content, bytes);
         item.follow_header(decoding.catalog);
         if let Some(layout) = item.layout().copied() {
-            let diagnosis = Repairer::default().diagnose(decoding, &layout, &item.bytes);
+            let diagnosis = Repairer::default().diagnose_with_batches(decoding, &layout, &item.bytes);
             item.diagnosed = diagnosis.map(|diagnosis| Diagnosed { layout, diagnosis });
         }
         item

@@ -214,8 +214,8 @@ fn text_in<'a>(
 fn searchable_text<'a>(formatter: &TreeFormatter<'a, '_>, node: usize) -> Option<(&'a [u8], Span)> {
     let leaf = formatter.tree.nodes().get(node)?;
     let text = match leaf.kind {
-        _ if leaf.is_withheld => return None,
         NodeKind::Value(_) => formatter.content(node)?,
+        _ if leaf.is_withheld => return None,
         NodeKind::Part(Part::UnknownTag(..) | Part::Undecoded(_) | Part::Trailing(_) | Part::Partial(_)) => {
             formatter.tree.bytes(formatter.frame, leaf.span)
         }

@@ -1,21 +1,22 @@
 //! Record batches of format 2 (KIP-98).
 
-use super::batch_info::checksum;
 use super::plain::headers_of;
 use super::{BatchInfo, BatchLayout, PlainRecord};
 use crate::dissect::array::StructArray;
 use crate::dissect::container::Compression;
 use crate::dissect::decoders::Formats;
 use crate::dissect::header_formats::known_format;
+use crate::dissect::masked::{is_masked, is_redacted_record, may_be_redacted_record};
 use crate::dissect::state::{Alignment, SecretPolicy, ValueSchema};
 use crate::dissect::walk::{Halt, Walker};
 use crate::dissect::{
-    Codec, CodecFraming, DecodeOptions, FaultKind, Member, Nesting, Part, SchemaValue, Scope, Span, Value, Visitor,
+    Codec, CodecFraming, DecodeOptions, FaultKind, Format, Member, Nesting, Part, SchemaValue, Scope, Span, Value,
+    Visitor,
 };
 use crate::protocol::{Field, Plan};
 use crate::values::framing::RecordPart;
 use crate::values::headers::SchemaHeader;
-use crate::wire::batch::{BatchHeader, batch_header};
+use crate::wire::batch::{self, BatchHeader, batch_header};
 use crate::wire::{self, Bytes, WireErrorKind};
 
 /// The records of a batch, with their schema and the required fields of the batch header.
@@ -61,28 +62,32 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     ) -> Result<(), Halt> {
         let Some((records, header)) = layout.fields().split_last() else { return Err(Halt) };
         let batch = input.as_slice();
-        let BatchHeader { last_offset_delta, records_count: count, .. } =
-            wire::read(batch, batch_header).ok_or(Halt)?;
+        let (data, BatchHeader { last_offset_delta, records_count: count, .. }) =
+            batch_header(*input).map_err(|_| Halt)?;
+        let compression = Compression { records: Some(count), ..info.compression() };
+        let decompressed = (info.codec() != Codec::NONE).then(|| self.decompress(data, compression, options));
+        let policy = match &decompressed {
+            Some(decompressed) => self.policy_for_decompressed(info, decompressed),
+            None => self.policy_for_records(info, data.as_slice()),
+        };
+        self.protect_batch(policy);
         for field in header {
             let start = input.offset();
             self.member(input, layout.plan, Member::Field(field), false)?;
             if !info.crc_valid && &*field.name == "Crc" {
-                let computed = checksum(batch, info.magic);
-                self.member_fault(Member::Field(field), self.span(start, *input), FaultKind::Crc { computed });
+                self.checksum_fault(field, self.span(start, *input), batch, info.magic);
             }
         }
+        self.secret_policy = self.secret_policy.max(policy);
         let Some(record) = StructArray::new(layout.plan, records) else { return Err(Halt) };
         let headers = record.fields.last().and_then(|headers| StructArray::new(layout.plan, headers));
         let Some(header) = headers else { return Err(Halt) };
         let list = RecordList { layout: layout.plan, record, info, count, last_offset_delta, header, options };
-        if info.codec() == Codec::NONE {
-            return self.record_list(input, list);
-        }
+        let Some(decompressed) = decompressed else { return self.record_list(input, list) };
         if let Some(framing) = CodecFraming::of(info.codec(), input.as_slice()) {
             self.visitor.codec_framing(framing);
         }
-        let compression = Compression { records: Some(count), ..info.compression() };
-        self.decompress(input, compression, options, |walker, inside| {
+        self.read_decompressed(input, decompressed, |walker, inside| {
             if walker.record_list(inside, list).is_err() {
                 walker.emit_rest(inside, Part::Undecoded);
             }
@@ -145,7 +150,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// Passes on a whole record. Returns false instead if it has to be decoded field by field.
     #[inline]
     fn plain_record(&mut self, record: &PlainRecord<'_>) -> bool {
-        if record.headers().any(|(name, value)| known_format(name, value.unwrap_or_default()).is_some()) {
+        if is_redacted_record(record.key, record.value)
+            || record.headers().any(|(name, value)| known_format(name, value.unwrap_or_default()).is_some())
+        {
             return false;
         }
         if self.schemas.is_some() {
@@ -222,6 +229,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         // They come after the key and the value that they are about.
         let [key_header, value_header] =
             if self.schemas.is_some() { SchemaHeader::of_record(headers_of(*input)) } else { [None; 2] };
+        self.state.is_redacted = may_be_redacted_record(input.as_slice())
+            && wire::read(input.as_slice(), batch::record)
+                .is_some_and(|record| is_redacted_record(record.key, record.value));
         self.value(input, list.layout, Member::Field(attributes), false)?;
         let since = self.varlong(input, timestamp_delta)?;
         let start = input.offset();
@@ -282,23 +292,28 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         let mut name: &[u8] = &[];
         let result = self.sized(input, key_length, key, |walker, bytes, at| {
             name = bytes;
-            walker.emit(Member::Field(key), Value::Bytes(Some(bytes)), at);
+            walker.header_part(key, bytes, None, at);
         });
         let result = result.and_then(|()| {
             self.sized(input, value_length, value, |walker, bytes, at| {
                 let given = options.decoders.and_then(|decoders| decoders.for_header(walker.state.formats, name));
-                let format = given.or_else(|| known_format(name, bytes));
-                match format {
-                    Some(format) if walker.secret_policy == SecretPolicy::ShowAll => {
-                        walker.visitor.content(Member::Field(value), bytes, format, at);
-                    }
-                    _ => walker.emit(Member::Field(value), Value::Bytes(Some(bytes)), at),
-                }
+                walker.header_part(value, bytes, given.or_else(|| known_format(name, bytes)), at);
             })
         });
         self.path.pop();
         self.visitor.leave(Scope::Struct(member, header.structure), input.offset());
         result
+    }
+
+    /// Reports the key or the value of a header.
+    fn header_part(&mut self, field: &'p Field, bytes: &[u8], format: Option<Format>, at: Span) {
+        let member = Member::Field(field);
+        match format {
+            _ if self.secret_policy != SecretPolicy::ShowAll => self.emit(member, Value::Bytes(Some(bytes)), at),
+            _ if self.state.is_redacted && is_masked(bytes) => self.visitor.redacted(member, bytes, at),
+            Some(format) => self.visitor.content(member, bytes, format, at),
+            None => self.visitor.value(member, Value::Bytes(Some(bytes)), at),
+        }
     }
 
     /// Reads a length and passes the bytes after it to `emit`. A negative length means null.

@@ -1,6 +1,7 @@
 //! Header information of record batches and legacy messages.
 
-use super::framing::{ATTRIBUTES_OFFSET, MAGIC_OFFSET, NextBatch, next_batch};
+use super::checksum::{self, checksum};
+use super::framing::{NextBatch, next_batch};
 use crate::dissect::Codec;
 use crate::dissect::container::Compression;
 use crate::wire::batch::{
@@ -70,7 +71,7 @@ impl BatchInfo {
     /// Writes the correct checksum into a batch or legacy message.
     pub fn repair_checksum(batch: &mut [u8]) {
         let Some((_, magic)) = wire::read(batch, length_and_magic) else { return };
-        let (start, correct) = (checksum_offset(magic), checksum(batch, magic));
+        let (start, correct) = (checksum::position(magic).start, checksum(batch, magic));
         if let Some(stored) = batch.get_mut(start..).and_then(<[u8]>::first_chunk_mut) {
             *stored = correct.to_be_bytes();
         }
@@ -156,16 +157,4 @@ impl BatchInfo {
     pub fn is_control(self) -> bool {
         self.magic >= 2 && self.attributes & 0x20 != 0
     }
-}
-
-fn checksum_offset(magic: u8) -> usize {
-    if magic >= 2 { MAGIC_OFFSET + 1 } else { LOG_OVERHEAD }
-}
-
-/// Computes the checksum of a batch (CRC-32C, from the attributes on) or legacy message (CRC-32, from the magic on).
-pub(in crate::dissect) fn checksum(bytes: &[u8], magic: u8) -> u32 {
-    if magic >= 2 {
-        return crc32c::crc32c(bytes.get(ATTRIBUTES_OFFSET..).unwrap_or_default());
-    }
-    crc32fast::hash(bytes.get(MAGIC_OFFSET..).unwrap_or_default())
 }

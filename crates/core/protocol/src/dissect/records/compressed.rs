@@ -8,36 +8,70 @@ use crate::dissect::container::{self, Compression, Outcome, PlacedFault, PlacedR
 use crate::dissect::inflate::room;
 use crate::dissect::state::SecretPolicy;
 use crate::dissect::walk::{Halt, Walker};
-use crate::dissect::{DecodeOptions, FaultKind, InflateError, Inflated, Part, Scope, Span, Visitor};
+use crate::dissect::{BatchInfo, DecodeOptions, FaultKind, InflateError, Inflated, Part, Scope, Span, Visitor};
 use crate::wire::{self, Bytes};
 
+/// The result of decompressing some data, of which the visitor hasn't been told yet.
+pub(in crate::dissect) struct Decompressed<'b> {
+    /// In legacy formats, the compressed value has a length.
+    prefix: Bytes<'b>,
+    data: Bytes<'b>,
+    compression: Compression,
+    buffer: Vec<u8>,
+    outcome: Outcome,
+    limit: u32,
+}
+
 impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
-    /// Decompresses the input and calls `read` with the new buffer.
-    pub(in crate::dissect) fn decompress(
+    /// Decompresses data for [`Self::read_decompressed`].
+    pub(in crate::dissect) fn decompress<'b>(
         &mut self,
-        input: &mut Bytes<'_>,
+        compressed: Bytes<'b>,
         compression: Compression,
         options: DecodeOptions<'p>,
-        read: impl FnOnce(&mut Self, &mut Bytes<'_>),
-    ) -> Result<(), Halt> {
-        let (compressed, rest) = input.split(input.len());
-        let at = self.span(compressed.offset(), rest);
-        *input = rest;
-        let codec = compression.codec;
-        // In legacy formats, the compressed value has a length prefix.
+    ) -> Decompressed<'b> {
         let (prefix, data) = compressed.split(if compression.magic < 2 { size_of::<i32>() } else { 0 });
-        self.emit_undecoded(Part::Compressed(codec), at);
         let mut buffer = take_buffer();
         self.compressed_bytes = self.compressed_bytes.saturating_add(data.len() as u32);
         let limit = options.inflate_limit(self.compressed_bytes);
         let left = limit.saturating_sub(self.inflated_bytes);
-        // After a wrong length, the fields of a container can be any of its bytes.
-        let is_shown = self.secret_policy == SecretPolicy::ShowAll;
-        let wants_rows = is_shown && self.visitor.takes_containers() && !self.visitor.is_full();
+        let wants_rows = self.visitor.takes_containers() && !self.visitor.is_full();
         let rows = if wants_rows { Rows::Wanted } else { Rows::Unwanted };
         let outcome = container::read(compression, data, left, &mut buffer, rows);
-        let inflated = buffer.len() as u32;
         self.count_inflated(&buffer);
+        Decompressed { prefix, data, compression, buffer, outcome, limit }
+    }
+
+    /// What has to be withheld of a compressed batch.
+    pub(super) fn policy_for_decompressed(&self, info: BatchInfo, decompressed: &Decompressed<'_>) -> SecretPolicy {
+        let policy = self.policy_for_records(info, &decompressed.buffer);
+        match decompressed.outcome.result {
+            Ok(()) | Err(InflateError::Limit(_)) => policy,
+            Err(_) => policy.max(self.policy_for_damaged(decompressed.data.as_slice())),
+        }
+    }
+
+    /// Reports the rest of the input as the compressed data, and calls `read` with the new buffer.
+    pub(in crate::dissect) fn read_decompressed(
+        &mut self,
+        input: &mut Bytes<'_>,
+        Decompressed { prefix, data, compression, buffer, mut outcome, limit }: Decompressed<'_>,
+        read: impl FnOnce(&mut Self, &mut Bytes<'_>),
+    ) -> Result<(), Halt> {
+        // A user's own schema of batches may have a header of another size.
+        if input.offset() != prefix.offset() {
+            return Err(Halt);
+        }
+        let at = self.rest_span(*input);
+        *input = input.split(input.len()).1;
+        let codec = compression.codec;
+        self.emit_undecoded(Part::Compressed(codec), at);
+        // A container has a checksum of its data, and after a wrong length, its fields can be any of its bytes.
+        let is_shown = self.secret_policy == SecretPolicy::ShowAll;
+        if !is_shown {
+            outcome.rows.clear();
+        }
+        let inflated = buffer.len() as u32;
         self.report_container(prefix, &outcome, is_shown);
         let error = match outcome.result {
             Err(InflateError::Limit(_)) => Some(InflateError::Limit(limit)),

@@ -1,14 +1,14 @@
 //! Messages of the legacy formats 0 and 1, used before Kafka 0.11.
 
-use super::batch_info::checksum;
 use super::framing::{NextBatch, next_batch};
 use super::{BatchInfo, BatchLayout};
+use crate::dissect::masked::is_redacted_record;
 use crate::dissect::primitive::primitive;
 use crate::dissect::state::ValueSchema;
 use crate::dissect::walk::{Halt, Walker};
 use crate::dissect::{Codec, DecodeOptions, FaultKind, Member, Nesting, Part, Scope, Span, Value, Visitor};
 use crate::protocol::Field;
-use crate::wire::batch::{LOG_OVERHEAD, offset_and_length};
+use crate::wire::batch::{LOG_OVERHEAD, legacy_record, message_header, offset_and_length};
 use crate::wire::{self, Bytes, WireErrorKind};
 
 /// Fields of a compressed message that apply to the messages in it.
@@ -55,20 +55,29 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     ) -> Result<(), Halt> {
         let Some((header, [key, value])) = layout.fields().split_last_chunk() else { return Err(Halt) };
         let message = input.as_slice();
+        let is_compressed = info.codec() != Codec::NONE;
+        let compressed = if is_compressed && nesting == Nesting::TopLevel { after_key(*input) } else { None };
+        let decompressed = compressed.map(|value| self.decompress(value, info.compression(), options));
+        let policy = match &decompressed {
+            Some(decompressed) => self.policy_for_decompressed(info, decompressed),
+            None => self.policy_for_records(info, message),
+        };
+        self.protect_batch(policy);
         for field in header {
             let start = input.offset();
             self.value(input, layout.plan, Member::Field(field), false)?;
             if &*field.name == "Crc" && !info.crc_valid {
-                let computed = checksum(message, info.magic);
-                self.member_fault(Member::Field(field), self.span(start, *input), FaultKind::Crc { computed });
+                self.checksum_fault(field, self.span(start, *input), message, info.magic);
             }
         }
-        let is_compressed = info.codec() != Codec::NONE;
+        self.secret_policy = self.secret_policy.max(policy);
         if is_compressed && nesting == Nesting::Inner {
             // Kafka never nests compressed message sets.
             self.member_fault(Member::Field(value), self.rest_span(*input), FaultKind::TooDeep);
         }
         if !is_compressed || nesting == Nesting::Inner {
+            self.state.is_redacted =
+                wire::read(message, legacy_record).is_some_and(|[key, value]| is_redacted_record(key, value));
             self.visitor.enter(Scope::LegacyRecord, input.offset());
             self.visitor.record(info.base_offset, info.base_timestamp);
             let result = self.legacy_record(input, key, value, options);
@@ -76,7 +85,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             return result;
         }
         self.value(input, layout.plan, Member::Field(key), true)?;
-        self.decompress(input, info.compression(), options, |walker, inside| {
+        self.read_decompressed(input, decompressed.ok_or(Halt)?, |walker, inside| {
             walker.inner_messages(inside, layout, info, options);
         })
     }
@@ -145,7 +154,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             let layout = own.unwrap_or(layout);
             let member = Member::Element(layout.batch, index);
             if self.push_path(member, message.offset()).is_ok() {
-                self.message(&mut message, member, layout, Some(wrapper), options);
+                self.with_own_policy(|walker| walker.message(&mut message, member, layout, Some(wrapper), options));
                 self.path.pop();
             }
             self.emit_rest(&mut message, Part::Undecoded);
@@ -161,6 +170,12 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         }
         self.emit_rest(input, Part::Undecoded);
     }
+}
+
+/// The value of a message, with its length.
+fn after_key(message: Bytes<'_>) -> Option<Bytes<'_>> {
+    let (key, _) = message_header(message).ok()?;
+    Some(wire::sized(key, wire::length32).ok()?.0)
 }
 
 /// Counts the complete messages of a set. Also returns the offset of the last one.

@@ -9,7 +9,7 @@ use std::ops::Range;
 use super::set::SecretSet;
 use crate::dissect::{
     DecodeOptions, Fault, FaultKind, Interest, MASK, Marks, Member, MessageLayout, NullVisitor, Part, Span, Value,
-    Visitor, dissect,
+    Visitor, dissect, range_or_all,
 };
 use crate::protocol::{Catalog, Field, FieldRole, Plan, Secret, Side};
 use crate::wire::frame::response_body_offset;
@@ -113,11 +113,10 @@ impl KnownSecrets {
         for Generation { waiting, set, .. } in &mut self.generations {
             waiting.drain(..).for_each(|secret| set.add(&secret));
             for place in places {
-                let Some(text) = frame.get(place.clone()) else { continue };
+                let (start, text) = frame.get(place.clone()).map_or((0, frame), |text| (place.start, text));
                 for word in set.words_with_secrets(text) {
                     let copy = masked.get_or_insert_with(|| frame.to_vec());
-                    let word = place.start + word.start..place.start + word.end;
-                    copy.get_mut(word).unwrap_or_default().fill(MASK);
+                    range_or_all(copy, start + word.start..start + word.end).fill(MASK);
                 }
             }
         }
@@ -160,7 +159,12 @@ struct Learner<'f, 'p> {
     bytes: usize,
 }
 
-impl Learner<'_, '_> {
+impl<'f> Learner<'f, '_> {
+    /// The last bytes of a span, or the whole frame if they aren't in it.
+    fn tail(&self, span: Span, length: u32) -> Option<&'f [u8]> {
+        tail(span, length as usize).map(|range| self.frame.get(range).unwrap_or(self.frame))
+    }
+
     fn add(&mut self, secret: &[u8]) {
         let secret = secret.get(..MAX_BYTES_OF_MESSAGE - self.bytes).unwrap_or(secret);
         if secret.len() >= SecretSet::MIN_LENGTH {
@@ -185,7 +189,7 @@ impl<'p> Visitor<'p> for Learner<'_, 'p> {
         if field.secret == Secret::No {
             return;
         }
-        let Some(secret) = tail(span, length as usize).and_then(|range| self.frame.get(range)) else { return };
+        let Some(secret) = self.tail(span, length) else { return };
         // A token is one value if its mechanism is unknown. The set finds the password in one of PLAIN.
         let is_plain = || !secret.ends_with(&[0]) && secret.split(|byte| *byte == 0).count() == 3;
         if field.role == FieldRole::Payload && self.takes_undecoded && !is_plain() {
@@ -196,7 +200,7 @@ impl<'p> Visitor<'p> for Learner<'_, 'p> {
 
     fn withheld(&mut self, _: Part<'static>, span: Span) {
         if self.takes_undecoded
-            && let Some(bytes) = tail(span, span.len as usize).and_then(|range| self.frame.get(range))
+            && let Some(bytes) = self.tail(span, span.len)
         {
             self.add_texts(bytes);
         }

@@ -7,7 +7,7 @@ use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 use foldhash::HashSet;
 
 use super::embedded::embedded_passwords;
-use crate::dissect::MASK;
+use crate::dissect::{MASK, range_or_all};
 
 /// Longer secrets are looked for in parts of this length, so that searching takes the same time for all of them.
 const MAX_PART: usize = 32;
@@ -54,7 +54,7 @@ impl SecretSet {
         if let [_, _, password] = *secret.splitn(4, |byte| *byte == 0).collect::<Vec<_>>() {
             self.add_encodings(password);
         }
-        for password in embedded_passwords(secret).into_iter().filter_map(|range| secret.get(range)) {
+        for password in embedded_passwords(secret).into_iter().map(|range| secret.get(range).unwrap_or(secret)) {
             let mut bytes = password.iter().copied();
             let unescaped = std::iter::from_fn(|| bytes.next().filter(|byte| *byte != b'\\').or_else(|| bytes.next()));
             self.add_encodings(&unescaped.collect::<Vec<_>>());
@@ -115,7 +115,7 @@ impl SecretSet {
         while let Some(found) = self.find(bytes, from) {
             from = found.end;
             count += 1;
-            bytes.get_mut(found).unwrap_or_default().fill(MASK);
+            range_or_all(bytes, found).fill(MASK);
         }
         count
     }
@@ -126,7 +126,7 @@ impl SecretSet {
         let words = self.words_with_secrets(text);
         let count = words.len() as u64;
         for word in words {
-            text.get_mut(word).unwrap_or_default().fill(MASK);
+            range_or_all(text, word).fill(MASK);
         }
         count
     }

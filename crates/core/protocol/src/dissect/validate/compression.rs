@@ -67,12 +67,11 @@ impl Check<'_> {
         let objection =
             |placed: &PlacedRow| Some((placed.row.objection(placed.bytes.len() as u32)?, place(&placed.bytes)));
         if let Some(PlacedFault { fault, bytes }) = &outcome.fault {
-            let text = format!(
-                "in its {name} data, expected {}, found {}; {}",
-                fault.expected(),
-                fault.found(),
-                fault.cause()
-            );
+            let text = if self.withholds_checksums() {
+                format!("its {name} data has a mistake, which --show-secrets shows")
+            } else {
+                format!("in its {name} data, expected {}, found {}; {}", fault.expected(), fault.found(), fault.cause())
+            };
             let (gravity, rule) = match refused_lz4_option(*fault) {
                 Some(Lz4Option::Flags) => (Invalid, "lz4-flags"),
                 Some(Lz4Option::HeaderChecksum) => (Invalid, "lz4-checksum"),

@@ -2,7 +2,7 @@
 
 use super::Check;
 use super::Gravity::{Corrupt, Invalid};
-use crate::dissect::records::batch_info::checksum;
+use crate::dissect::records::checksum::checksum;
 use crate::dissect::{BatchInfo, Codec};
 use crate::wire::batch::message_header;
 use crate::wire::{self, Bytes};
@@ -32,7 +32,9 @@ impl Check<'_> {
                 return self.add(Invalid, "format", place(), text);
             }
             if BatchInfo::read(bytes).is_some_and(|it| !it.crc_valid) {
-                let text = format_args!("the CRC of inner message {index} isn't {:#010x}", checksum(bytes, magic));
+                let right = format!("{:#010x}", checksum(bytes, magic));
+                let right = if self.withholds_checksums() { "right" } else { &right };
+                let text = format_args!("the CRC of inner message {index} isn't {right}");
                 return self.add(Corrupt, "crc", place(), text);
             }
             if inner.codec() != Codec::NONE {

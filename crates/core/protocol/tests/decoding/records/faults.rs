@@ -55,10 +55,10 @@ fn wrong_checksum() {
     let mut wrong = valid_batch();
     wrong[17..21].fill(0);
     let right = u32::from_be_bytes(valid_batch()[17..21].try_into().unwrap());
-    let checksum = format!("checksum {right}");
+    let checksum = format!("checksum {right:#010x}");
     let batches = check(
         &wrong,
-        &[("[0].crc", "Crc", "uint32", checksum.leak(), "a different one", "modified after it was written")],
+        &[("[0].crc", "Crc", "uint32", checksum.leak(), "a different one", "the checksum isn't filled in")],
     );
     assert_eq!(batches[0].at("_crcValid"), &Json::Bool(false));
     assert_eq!((values(&batches[0]), values(&batches[1])), (BOTH.to_vec(), BOTH.to_vec()));
