@@ -14,6 +14,7 @@ use std::io::{self, Read};
 use std::ops::Range;
 use std::sync::Arc;
 
+use kafkascope_protocol::dissect::range_or_all;
 use kafkascope_traffic::capture::{ByteOrder, IpFragment, LinkType, Packet, PacketLayout, PipeFilter, segment};
 
 use self::refusal::Refusals;
@@ -116,7 +117,7 @@ impl Masker {
     fn mask_complete_blocks(&mut self) {
         while let Some((kind, length)) = self.blocks.next_after(self.ready) {
             let format = self.blocks.format();
-            let block = self.blocks.unconsumed_mut().get_mut(self.ready..self.ready + length).unwrap_or_default();
+            let block = range_or_all(self.blocks.unconsumed_mut(), self.ready..self.ready + length);
             self.ready += length;
             if kind == Kind::Section {
                 self.links.clear();
@@ -146,7 +147,7 @@ fn mask_packet(search: &mut Search, refusals: &mut Refusals, link: LinkType, byt
     } else {
         (PacketLayout::of(link, bytes, original_length).data, IpFragment::of(&packet).as_ref().map(sequence_of), None)
     };
-    let payload = bytes.get_mut(payload).unwrap_or_default();
+    let payload = range_or_all(bytes, payload);
     let has_token = search.mask(payload, sequence);
     let has_copy = ends.is_some_and(|(source, destination)| refusals.mask(source, destination, payload, has_token));
     let is_overwritten = has_token || has_copy;

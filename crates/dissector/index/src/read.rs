@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 
-use kafkascope_protocol::dissect::{MASK, Marks, MessageLayout, RequestHead, TopicNames};
+use kafkascope_protocol::dissect::{MASK, Marks, MessageLayout, RequestHead, TopicNames, range_or_all};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::wire;
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size, request_start};
@@ -94,7 +94,7 @@ impl<'p> IndexedMessage<'p> {
             buffer.masked.clone_from(&buffer.frame);
         }
         for echo in self.echoes {
-            buffer.masked.get_mut(echo).unwrap_or_default().fill(MASK);
+            range_or_all(&mut buffer.masked, echo).fill(MASK);
         }
         let marks = self.message_type.layout.marks.with_proxy_time(self.record.proxy_time);
         Ok(Message {

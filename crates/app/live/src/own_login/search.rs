@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::{fmt, mem};
 
-use kafkascope_protocol::dissect::MASK;
+use kafkascope_protocol::dissect::{MASK, range_or_all};
 use memchr::memmem::Finder;
 
 /// A payload that starts with this many bytes of the token continues it, even if the segment before is missing or late.
@@ -56,9 +56,11 @@ impl Search {
                 self.remember(sequence.wrapping_add(in_payload as u32).wrapping_sub(in_token as u32), end_in_token);
             }
             let of_password = in_payload + self.password.saturating_sub(in_token)..in_payload + end_in_token - in_token;
-            let bytes = payload.get_mut(of_password).unwrap_or_default();
-            is_overwritten |= !bytes.is_empty();
-            bytes.fill(MASK);
+            // The payload may end before the password starts.
+            if !of_password.is_empty() {
+                range_or_all(payload, of_password).fill(MASK);
+                is_overwritten = true;
+            }
         }
         is_overwritten
     }

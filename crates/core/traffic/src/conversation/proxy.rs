@@ -232,7 +232,8 @@ fn overwrite_headers(message: &mut [u8]) {
 /// Overwrites the text whose length is the byte at `start`, and returns where it ends.
 fn overwrite_sized(bytes: &mut [u8], start: usize) -> usize {
     let end = start + 1 + bytes.get(start).map_or(0, |length| usize::from(*length));
-    bytes.get_mut(start + 1..end).unwrap_or_default().fill(b'*');
+    // Its end may be missing.
+    bytes.iter_mut().take(end).skip(start + 1).for_each(|byte| *byte = b'*');
     end
 }
 

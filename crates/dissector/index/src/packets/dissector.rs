@@ -72,7 +72,8 @@ impl<'i, 'p> PacketDissector<'i, 'p> {
         add_derived(&mut tree, &read.row);
         let withheld: Vec<Range<u32>> = hidden.into_iter().collect();
         for range in &withheld {
-            bytes.get_mut(range.start as usize..range.end as usize).unwrap_or_default().fill(0);
+            // A range may go on after the captured bytes.
+            bytes.iter_mut().take(range.end as usize).skip(range.start as usize).for_each(|byte| *byte = 0);
         }
         Ok(DecodedPacket { row: read.row, bytes, withheld, tree, file_offset: Some(read.packet.place.offset) })
     }

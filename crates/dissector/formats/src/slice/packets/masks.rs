@@ -7,7 +7,7 @@ use std::io;
 
 use foldhash::HashMap;
 use kafkascope_index::packets::{PacketCursor, PacketEntry, Payload};
-use kafkascope_protocol::dissect::MASK;
+use kafkascope_protocol::dissect::{MASK, range_or_all};
 use kafkascope_traffic::capture::{DataKind, IpFragment, PacketLayout};
 use kafkascope_traffic::stream::tls_records_in;
 
@@ -79,7 +79,7 @@ impl<'a, 'p> Masker<'a, 'p> {
         bytes: &mut Vec<u8>,
         attempt: &mut Attempt<'_, '_, 'p>,
     ) -> io::Result<()> {
-        let data = bytes.get_mut(layout.data.clone()).unwrap_or_default();
+        let data = range_or_all(bytes, layout.data.clone());
         let masked = match layout.kind {
             DataKind::Dns if self.slicer.level < Level::All => {
                 Masked { is_overwritten: scrub_copies(data, attempt), cut: None }
@@ -109,7 +109,7 @@ impl<'a, 'p> Masker<'a, 'p> {
         if payload.pieces.is_empty() {
             done += tls_length(data, done, payload);
         }
-        is_overwritten |= scrub_copies(data.get_mut(..done).unwrap_or_default(), attempt);
+        is_overwritten |= scrub_copies(range_or_all(data, 0..done), attempt);
         for piece in &payload.pieces {
             if piece.bytes.start < done {
                 continue;
@@ -120,12 +120,13 @@ impl<'a, 'p> Masker<'a, 'p> {
             let (matching, rest) = own.split_at_mut(length.min(own.len()));
             is_overwritten |= self.patches.of(piece.message, self.slicer, attempt)?.apply(piece.offset, matching);
             has_unknown_bytes |= overwrite(rest);
-            has_unknown_bytes |= overwrite(data.get_mut(done..piece.bytes.start).unwrap_or_default());
+            has_unknown_bytes |= overwrite(range_or_all(data, done..piece.bytes.start));
             done = end;
         }
         // The message of these bytes may only be incomplete so far. Asterisks would read as a malformed one.
         let cut = (!self.chosen.is_final && done < data.len()).then_some(done);
-        has_unknown_bytes |= overwrite(data.get_mut(done..).unwrap_or_default());
+        let rest = done..data.len();
+        has_unknown_bytes |= overwrite(range_or_all(data, rest));
         attempt.redactor.withheld.outside_messages += u64::from(has_unknown_bytes);
         Ok(Masked { is_overwritten: is_overwritten || has_unknown_bytes, cut })
     }
@@ -144,7 +145,7 @@ impl<'a, 'p> Masker<'a, 'p> {
             None => self.masked_datagram(last, attempt)?,
         };
         let offset = IpFragment::of(&packet.with(bytes)).map_or(0, |fragment| fragment.offset);
-        let (part, data) = (datagram.part(offset), bytes.get_mut(layout.data.clone()).unwrap_or_default());
+        let (part, data) = (datagram.part(offset), range_or_all(bytes, layout.data.clone()));
         let masked =
             Masked { is_overwritten: !part.starts_with(data), cut: (part.len() < data.len()).then_some(part.len()) };
         data.iter_mut().zip(part).for_each(|(old, new)| *old = *new);

@@ -121,7 +121,7 @@ impl Patch {
 
     /// Changes the bytes of a frame from `offset` on. Returns whether any differs now.
     pub(super) fn apply(&self, offset: usize, bytes: &mut [u8]) -> bool {
-        let unredacted = bytes.get_mut(self.end.saturating_sub(offset)..).unwrap_or_default();
+        let (_, unredacted) = bytes.split_at_mut(self.end.saturating_sub(offset).min(bytes.len()));
         let mut is_changed = !unredacted.is_empty();
         unredacted.fill(MASK);
         let end = offset + bytes.len();
