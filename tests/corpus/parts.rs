@@ -1,4 +1,4 @@
-//! Saves drawn parts of a capture with `slice`. Each must have the messages of its capture, and no new warning or error.
+//! Saves drawn parts of a capture with `slice`. Each must have the messages of its capture, and no new finding.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -44,9 +44,10 @@ pub(crate) fn check(path: &Path) {
     let with_copies = messages_with_copies(path);
     let folder = tempfile::tempdir().unwrap();
     let (plain, redacted) = (folder.path().join("plain.pcapng"), folder.path().join("redacted.pcapng"));
-    for seed in random_trials(0..1 << 16, 3) {
-        // Each capture gets other parts.
-        let part = Part::draw(&mut fastrand::Rng::with_seed(seed + path.metadata().unwrap().len()), &rows);
+    // Each capture gets other parts.
+    let draw = |seed| Part::draw(&mut fastrand::Rng::with_seed(seed + path.metadata().unwrap().len()), &rows);
+    let whole = LEVELS.map(|level| Part { has_packets: false, level, period: None, api: None });
+    for part in whole.into_iter().chain(random_trials(0..1 << 16, 3).into_iter().map(draw)) {
         let selected: Vec<&Row> = rows.iter().filter(|row| part.selects(row)).collect();
         let saved = program.slice(path, &part, "none", &plain);
         if !saved.status.success() && selected.is_empty() {
@@ -167,11 +168,10 @@ impl Program {
             .collect()
     }
 
-    /// The names of the warnings and errors.
+    /// The names of all findings, also of the notes.
     fn findings(&self, capture: &Path) -> BTreeSet<String> {
-        let output = self.run(&["check", "--format", "json"], capture);
+        let output = self.run(&["check", "--all", "--format", "json"], capture);
         let findings: Vec<Value> = serde_json::from_slice(&output.stdout).unwrap();
-        let grave = findings.iter().filter(|finding| finding["severity"] != "note");
-        grave.map(|finding| finding["name"].as_str().unwrap().to_owned()).collect()
+        findings.iter().map(|finding| finding["name"].as_str().unwrap().to_owned()).collect()
     }
 }

@@ -253,3 +253,53 @@ fn a_banner_with_asterisks_is_no_mask() {
     let frames = [heartbeat(1).to_vec(), vec![(Request, b"**** welcome ****\r\n".to_vec())]].concat();
     assert!(names_of_findings(&pcapng(&frames, &[])).contains(&"lost-framing".to_owned()));
 }
+
+fn produced(id: i32, client: &str, topic: &str, partition: i32, records: &Value) -> Value {
+    let body =
+        json!({"acks": 0, "topicData": [{"name": topic, "partitionData": [{"index": partition, "records": records}]}]});
+    json!({"api": "Produce", "apiVersion": 7, "type": "request", "correlationId": id, "clientId": client, "body": body})
+}
+
+#[test]
+fn masked_keys_values_and_headers_are_missing_in_groupings() {
+    let record =
+        |key: &str| json!({"key": key, "value": format!("user {key}"), "headers": [{"key": "h", "value": key}]});
+    let capture = encoded(&[produced(1, "shop", "users", 0, &["a", "b", "cd"].map(record).into())]);
+    let (saved, _) = slice(&["--redact", "records"], &capture);
+    for field in ["records.key", "records.value", "records.headers.value"] {
+        let rows = |capture: &[u8]| {
+            let rows: Vec<Value> =
+                serde_json::from_slice(&run(&["stats", "--by", field, "--json"], capture).stdout).unwrap();
+            rows.iter().map(|row| row[field].clone()).filter(|value| !value.is_null()).count()
+        };
+        assert_eq!([rows(&capture), rows(&saved)], [3, 0], "{field}");
+    }
+}
+
+#[test]
+fn masked_keys_are_not_one_key_in_two_partitions() {
+    let traffic = |other_keys: &str| {
+        let requests = (0..20).flat_map(|id| {
+            // Keys of one length are equal once they are masked.
+            let record = |start: &str| json!([{"key": format!("{start}{}", "x".repeat(id as usize)), "value": "v"}]);
+            [
+                produced(2 * id, "one", "trips", 0, &record("a")),
+                produced(2 * id + 1, "other", "trips", 1, &record(other_keys)),
+            ]
+        });
+        encoded(&requests.collect::<Vec<_>>())
+    };
+    let has_mismatch = |capture: &[u8]| names_of_findings(capture).contains(&"split-keys".to_owned());
+    assert!(has_mismatch(&traffic("a")) && !has_mismatch(&traffic("b")));
+    assert!(!has_mismatch(&slice(&["--redact", "records"], &traffic("b")).0));
+}
+
+#[test]
+fn masked_values_do_not_misfit_their_format() {
+    let capture = encoded(&[produced(1, "shop", "users", 0, &json!([{"value": "{}"}]))]);
+    let (saved, _) = slice(&["--redact", "records"], &capture);
+    let findings = run(&["check", "--all", "--json", "--decode", "users:value=json"], &saved).stdout;
+    assert!(!contains(&findings, b"undecodable-record"));
+    let export = run(&["export", "--decode", "users:value=json"], &saved).stdout;
+    assert!(contains(&export, br#""value":"**""#) && !contains(&export, b"_decodeNotes"));
+}

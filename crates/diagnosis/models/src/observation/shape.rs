@@ -1,6 +1,6 @@
 //! What batches are like: codec, format, kind of values and size. It has nothing of their contents.
 
-use kafkascope_protocol::dissect::{BatchInfo, ReadRecord};
+use kafkascope_protocol::dissect::{BatchInfo, ReadRecord, is_redacted_record};
 use kafkascope_protocol::values::framing::likely_id;
 use kafkascope_protocol::wire::Bytes;
 use kafkascope_protocol::wire::batch::batch_header;
@@ -89,12 +89,16 @@ impl Shape {
     #[inline]
     pub(super) fn add_record(&mut self, record: &ReadRecord<'_>, count: u32) {
         self.largest_record = self.largest_record.max(record.size);
+        let is_redacted = || is_redacted_record(record.key, record.value);
         if record.index < MAX_JUDGED {
-            self.traits |= 1 << kind(record.value) | 1 << (KEYS + u8::from(record.key.is_some()));
+            self.traits |= 1 << (KEYS + u8::from(record.key.is_some()));
+            if record.value.is_none_or(<[u8]>::is_empty) || !is_redacted() {
+                self.traits |= 1 << kind(record.value);
+            }
         }
         if record.index + 1 == count {
             self.has_unmeasured = false;
-            self.has_unjudged = count > MAX_JUDGED;
+            self.has_unjudged = count > MAX_JUDGED || is_redacted();
         }
     }
 

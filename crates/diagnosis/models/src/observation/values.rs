@@ -88,6 +88,8 @@ pub enum Obstacle {
     EncodingRule(String),
     /// One of the decoder's own limits.
     Limit,
+    /// A slice has masked it.
+    Redacted,
 }
 
 /// A key or value with a defect. It has nothing of the contents, except for a schema id.
@@ -448,6 +450,12 @@ impl<'m> Visitor<'m> for Reader<'m> {
             batch.counts(part).decoded += 1;
         } else {
             self.add(part, Defect::Misfit, span, || Detail::NotScalar(format, bytes.len() as u32));
+        }
+    }
+
+    fn redacted(&mut self, member: Member<'m>, _: &[u8], _: Span) {
+        if self.record_part(member).is_some() {
+            self.skip(Obstacle::Redacted);
         }
     }
 

@@ -43,6 +43,7 @@ pub(crate) fn unexamined(cx: &Context<'_>) -> Unexamined {
         match obstacle {
             Obstacle::NoSchema(reason) | Obstacle::EncodingRule(reason) => unexamined.add(count, reason),
             Obstacle::Limit => unexamined.add(count, "beyond a limit of the decoder"),
+            Obstacle::Redacted => unexamined.add(count, "masked in a slice"),
         }
     }
     unexamined.add(skipped.by_obstacle.others().copied().unwrap_or(0), "other reasons");

@@ -3,9 +3,9 @@
 use std::hash::BuildHasher;
 
 use foldhash::quality::FixedState;
-use kafkascope_protocol::dissect::{BatchInfo, Codec, inflate, is_masked};
-use kafkascope_protocol::wire::batch::{batch_header, message_header, sized_record};
-use kafkascope_protocol::wire::{Bytes, length32, sized};
+use kafkascope_protocol::dissect::{BatchInfo, Codec, inflate, is_redacted_record};
+use kafkascope_protocol::wire::batch::{batch_header, legacy_record, message_header, sized_record};
+use kafkascope_protocol::wire::{self, Bytes};
 
 /// Limits of decompression, so that the work stays linear.
 const MAX_RATIO: u32 = 1024;
@@ -42,9 +42,9 @@ pub(super) fn of_records(batches: &[u8], count: usize) -> Vec<Fingerprint> {
 /// Adds fingerprints until there are more than `limit`. Returns `None` if the batch is invalid.
 fn read_batch(info: BatchInfo, batch: &[u8], limit: usize, fingerprints: &mut Vec<Fingerprint>) -> Option<()> {
     let hasher = FixedState::default();
-    if let Ok((legacy_record, _)) = message_header(Bytes::new(batch)) {
-        let contents = hasher.hash_one(legacy_record.as_slice());
-        let is_masked = legacy_parts(legacy_record).is_some_and(are_masked);
+    if let Ok((key_and_value, _)) = message_header(Bytes::new(batch)) {
+        let contents = hasher.hash_one(key_and_value.as_slice());
+        let is_masked = wire::read(batch, legacy_record).is_some_and(|[key, value]| is_redacted_record(key, value));
         fingerprints.push(Fingerprint { contents, is_masked, timestamp: info.base_timestamp });
         return Some(());
     }
@@ -61,23 +61,10 @@ fn read_batch(info: BatchInfo, batch: &[u8], limit: usize, fingerprints: &mut Ve
         let (after, record) = sized_record(rest).ok()?;
         fingerprints.push(Fingerprint {
             contents: hasher.hash_one((record.key, record.value, record.headers)),
-            is_masked: are_masked([record.key, record.value]),
+            is_masked: is_redacted_record(record.key, record.value),
             timestamp: info.base_timestamp.wrapping_add(record.timestamp_delta),
         });
         rest = after;
     }
     Some(())
-}
-
-/// The key and the value of a legacy message.
-fn legacy_parts(record: Bytes<'_>) -> Option<[Option<&[u8]>; 2]> {
-    let (rest, key) = sized(record, length32).ok()?;
-    let (_, value) = sized(rest, length32).ok()?;
-    Some([key, value])
-}
-
-/// Whether a slice has left nothing of a key and its value. Beside a readable value, `*` is a key like any other.
-fn are_masked(parts: [Option<&[u8]>; 2]) -> bool {
-    let mut contents = parts.into_iter().flatten().filter(|part| !part.is_empty()).peekable();
-    contents.peek().is_some() && contents.all(is_masked)
 }
