@@ -27,9 +27,19 @@ pub fn learn(arguments: impl Iterator<Item = String>, filter: Option<&str>) {
             logins.extend(Login::spellings(&argument));
         }
         // A text may have several URLs, and other colons before them.
-        logins.extend(argument.split("://").skip(1).flat_map(|rest| Login::spellings(&format!("url://{rest}"))));
+        let urls = argument.match_indices("://").filter_map(|(scheme_end, _)| argument.get(scheme_end..));
+        logins
+            .extend(urls.filter(|url| !ends_before_login(url)).flat_map(|url| Login::spellings(&format!("url{url}"))));
     }
     LOGINS.get_or_init(|| logins);
+}
+
+/// Whether a URL is followed by other text before it could have a password, as in `://shop:80" and key=a@b`.
+fn ends_before_login(url: &str) -> bool {
+    let (first_word, _) = url.split_once(' ').unwrap_or((url, ""));
+    let Some((_, password)) = first_word.trim_start_matches("://").split_once(':') else { return true };
+    let after_port = password.trim_start_matches(|character: char| character.is_ascii_digit());
+    !password.contains('@') && after_port.len() < password.len() && !after_port.starts_with(char::is_alphabetic)
 }
 
 /// A text that may quote an argument, without the logins that were [learned](learn).
@@ -100,6 +110,14 @@ fn common_length(text: impl Iterator<Item = char>, login: impl Iterator<Item = c
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_port_is_no_start_of_a_password() {
+        assert!([r#"://shop:80" and key=a@b"#, "://shop/a time>12:00 key=a@b"].into_iter().all(ends_before_login));
+        assert!(
+            !["://alice:80@shop", "://alice:two words@shop", "://alice:7up !@shop"].into_iter().any(ends_before_login)
+        );
+    }
 
     #[test]
     fn hides_a_login_also_if_it_is_split_shortened_or_in_lower_case() {
