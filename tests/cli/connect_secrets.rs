@@ -30,7 +30,7 @@ fn only_the_secrets_are_masked_and_a_note_says_so() {
     assert_eq!(values(&[]), (shown.replace(SECRET, &"*".repeat(SECRET.len())), true));
 
     let [tree, _] = run(&["show", "-m", "1"], &frames);
-    assert!(tree.contains(connect::CLASS) && tree.contains(NOTE), "{tree}");
+    assert!(tree.contains(r#"connection.password\":\"****"#) && tree.contains(NOTE), "{tree}");
     let messages = json_lines(run(&["export", "-m", "1"], &frames)[0].clone());
     assert!(messages[0]["_withheld"].as_str().unwrap().starts_with(NOTE));
     assert_eq!(messages[0]["body"]["topicData"][0]["partitionData"][0]["records"][0]["crc"], "<withheld: 4 bytes>");

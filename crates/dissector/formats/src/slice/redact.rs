@@ -421,7 +421,7 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
     fn leave_batch(&mut self) {
         let Some((start, Some(info))) = self.batches.pop() else { return };
         let Some(buffer) = self.buffers.last().filter(|_| !self.is_learning) else { return };
-        let length = BatchInfo::total_size(buffer.bytes.get(start as usize..).unwrap_or_default()).unwrap_or(0);
+        let length = buffer.bytes.get(start as usize..).and_then(BatchInfo::total_size).unwrap_or(u32::MAX);
         self.scrub(start, start.saturating_add(length));
         if let Some(buffer) = self.buffers.last_mut().filter(|buffer| buffer.is_changed && info.crc_valid) {
             let end = start.saturating_add(length) as usize;

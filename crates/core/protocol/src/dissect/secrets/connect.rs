@@ -1,11 +1,13 @@
-//! Finds the secrets in the records in which Kafka Connect stores its configuration.
+//! Finds the secrets in the records in which Kafka Connect stores its configuration and its status.
 //!
-//! The name of their topic is free, so they are recognized by their form, which Kafka's `KafkaConfigBackingStore` defines:
+//! The name of their topic is free, so they are recognized by their form, which Kafka's `KafkaConfigBackingStore` and
+//! `KafkaStatusBackingStore` define:
 //!
 //! | key | value |
 //! | --- | --- |
 //! | `connector-NAME`, `task-NAME-NUMBER` | `{"properties":{"SETTING":"VALUE",…}}` |
 //! | `session-key` | `{"key":"BASE64","algorithm":"HmacSHA256",…}` |
+//! | `status-connector-NAME`, `status-task-NAME-NUMBER` | `{"state":"FAILED","trace":"STACK TRACE",…}` |
 //!
 //! If the worker's internal converter writes schemas, these values are the `payload` of an outer object.
 
@@ -23,6 +25,9 @@ use crate::dissect::is_masked;
 
 const SESSION_KEY: &[u8] = b"session-key";
 const KEYS_OF_SETTINGS: [&[u8]; 2] = [b"connector-", b"task-"];
+const KEYS_OF_STATUS: [&[u8]; 2] = [b"status-connector-", b"status-task-"];
+/// The member of a status with the exception, which often quotes a URL.
+const TRACE: &[u8] = b"trace";
 const PROPERTIES: &[u8] = b"\"properties\"";
 
 /// In undecoded bytes, a key and the start of its value are at most this far apart. That has room for a name and a schema.
@@ -33,6 +38,7 @@ const MAX_DISTANCE: usize = 1024;
 pub(in crate::dissect) enum Form {
     Settings,
     SessionKey,
+    Status,
 }
 
 /// A secret in the value of a record.
@@ -47,10 +53,13 @@ pub(super) struct ConnectSecret {
 impl Form {
     #[inline]
     pub(in crate::dissect) fn of(key: &[u8]) -> Option<Self> {
-        if key == SESSION_KEY {
-            return Some(Self::SessionKey);
+        let starts_like = |starts: [&[u8]; 2]| starts.iter().any(|start| key.starts_with(start));
+        match key {
+            SESSION_KEY => Some(Self::SessionKey),
+            _ if starts_like(KEYS_OF_SETTINGS) => Some(Self::Settings),
+            _ if starts_like(KEYS_OF_STATUS) => Some(Self::Status),
+            _ => None,
         }
-        KEYS_OF_SETTINGS.iter().any(|start| key.starts_with(start)).then_some(Self::Settings)
     }
 
     /// The secrets in a value, whose end may be missing. What a slice has masked is no secret.
@@ -60,10 +69,24 @@ impl Form {
             return Vec::new();
         }
         match self {
-            Self::Settings => secrets_of_settings(value).flat_map(|(_, secrets)| secrets).collect(),
+            Self::Settings => {
+                let own =
+                    secrets_of_settings(value).filter(|(start, _)| value.get(..*start).is_none_or(opens_contents));
+                own.flat_map(|(_, secrets)| secrets).collect()
+            }
             Self::SessionKey => session_keys(value),
+            Self::Status => {
+                let traces = StringMembers::new(value, 0).filter(|(name, _)| name.text == TRACE);
+                traces.flat_map(|(name, trace)| secrets_of_member(&name, &trace)).collect()
+            }
         }
     }
+}
+
+/// Whether the start of a value ends with its own opening brace, or with that of its `payload`.
+fn opens_contents(start: &[u8]) -> bool {
+    let Some(outer) = start.trim_ascii_end().strip_suffix(b"{").map(<[u8]>::trim_ascii_end) else { return false };
+    outer.is_empty() || outer.strip_suffix(b":").is_some_and(|name| name.trim_ascii_end().ends_with(b"\"payload\""))
 }
 
 /// Whether bytes that aren't decoded as records contain one with a secret.
@@ -95,14 +118,14 @@ fn secrets_of_settings(json: &[u8]) -> impl Iterator<Item = (usize, Vec<ConnectS
             return None;
         }
         let mut members = StringMembers::new(json, json.len() - object.len());
-        let mut secrets = Vec::new();
-        for (name, value) in &mut members {
-            let ranges = settings::secrets(&name.text, &value.text);
-            secrets.extend(ranges.into_iter().map(|range| secret(&value, range)));
-        }
+        let secrets = members.by_ref().flat_map(|(name, value)| secrets_of_member(&name, &value)).collect();
         done = members.position();
         Some((name_start, secrets))
     })
+}
+
+fn secrets_of_member(name: &Unescaped, value: &Unescaped) -> Vec<ConnectSecret> {
+    settings::secrets(&name.text, &value.text).into_iter().map(|range| secret(value, range)).collect()
 }
 
 fn session_keys(json: &[u8]) -> Vec<ConnectSecret> {

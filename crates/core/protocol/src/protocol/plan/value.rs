@@ -173,9 +173,9 @@ impl Field {
         matches!(name.or_else(|| self.path.strip_prefix("MessageSet.Messages.")), Some("Key" | "Value"))
     }
 
-    /// Whether the field is the CRC of a record batch.
+    /// Whether the field is the CRC of a record batch or a legacy message.
     pub fn is_batch_checksum(&self) -> bool {
-        &*self.path == "RecordBatch.Batches.Crc"
+        matches!(&*self.path, "RecordBatch.Batches.Crc" | "MessageSet.Messages.Crc")
     }
 
     /// Whether the field is that of a [`Form::Bare`] struct.

@@ -21,15 +21,12 @@ impl Unescaped {
         while let Some(rest @ [first, ..]) = json.get(string.source.end..)
             && *first != b'"'
         {
-            let length = match escape_sequence(rest) {
-                Some((character, length)) => {
-                    string.text.extend(character.encode_utf8(&mut [0; 4]).as_bytes());
-                    length
-                }
-                None => {
-                    string.text.push(*first);
-                    1
-                }
+            let length = if let Some((character, length)) = escape_sequence(rest) {
+                string.text.extend(character.encode_utf8(&mut [0; 4]).as_bytes());
+                length
+            } else {
+                string.text.push(*first);
+                1
             };
             string.starts.resize(string.text.len(), string.source.end);
             string.source.end += length;

@@ -5,8 +5,9 @@
 
 use std::ops::Range;
 
-use memchr::{memchr, memmem, memrchr};
+use memchr::{memchr, memchr2, memmem, memrchr};
 
+use super::TRACE;
 use crate::dissect::{MASK, is_masked};
 use crate::protocol::Sensitivity;
 
@@ -59,7 +60,7 @@ pub(super) fn secrets(name: &[u8], value: &[u8]) -> Vec<Range<usize>> {
     } else {
         found.extend(url_passwords(&value));
         found.extend(oracle_password(&value));
-        found.extend(secret_options(&value));
+        found.extend(secret_options(&value, Colons::of_setting(name)));
     }
     found.retain(|range| value.get(range.clone()).is_none_or(|secret| !secret.is_empty() && !is_masked(secret)));
     found.sort_by_key(|range| range.start);
@@ -71,6 +72,26 @@ pub(super) fn secrets(name: &[u8], value: &[u8]) -> Vec<Range<usize>> {
         overlaps
     });
     found
+}
+
+/// Which colons in a value follow the name of an option. Lists such as `tokens:customer_id` have other ones.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Colons {
+    All,
+    /// Those in `"name":"value"`, `Name: value` and `Authorization:value`.
+    Evident,
+    None,
+}
+
+impl Colons {
+    fn of_setting(name: &[u8]) -> Self {
+        match name {
+            // An exception is followed by its message.
+            TRACE => Self::None,
+            _ if dotted(name).contains("header") => Self::All,
+            _ => Self::Evident,
+        }
+    }
 }
 
 fn names_secret(name: &[u8]) -> bool {
@@ -104,6 +125,8 @@ fn without_references(value: &[u8]) -> Vec<u8> {
     for part in copy.split_inclusive_mut(|byte| *byte == b'}').filter(|part| part.ends_with(b"}")) {
         if let Some(reference) = memmem::rfind(part, b"${").and_then(|start| part.get_mut(start..))
             && reference.contains(&b':')
+            // A default value follows this.
+            && memmem::find(reference, b":-").is_none()
         {
             reference.fill(MASK);
         }
@@ -125,7 +148,8 @@ fn url_passwords(text: &[u8]) -> impl Iterator<Item = Range<usize>> {
         // In `db:1433;user=app@shop` and `api:8080/users?mail=a@b`, it is a port with options.
         let digits = password.iter().take_while(|byte| byte.is_ascii_digit()).count();
         let is_port = digits > 0 && password.get(digits).is_some_and(|next| b";/?,".contains(next));
-        (!is_port || !password.contains(&b'=')).then_some(start + colon + 1..start + end)
+        let has_options = password.contains(&b'=') && password.iter().any(|byte| b";?".contains(byte));
+        (!is_port || !has_options).then_some(start + colon + 1..start + end)
     })
 }
 
@@ -141,13 +165,13 @@ fn oracle_password(text: &[u8]) -> Option<Range<usize>> {
 }
 
 /// The value of each `name=value` and `name: value` whose name is that of a secret. Options may be inside other ones.
-fn secret_options(text: &[u8]) -> Vec<Range<usize>> {
+fn secret_options(text: &[u8], colons: Colons) -> Vec<Range<usize>> {
     let mut secrets = Vec::new();
     let mut done = 0;
     while let Some(rest) = text.get(done..)
         && let Some(distance) = rest.iter().position(|byte| matches!(byte, b'=' | b':'))
     {
-        let option = EmbeddedOption::at(text, done + distance);
+        let option = EmbeddedOption::at(text, done + distance, colons);
         done += distance + 1;
         if let Some(option) = option.filter(|option| names_secret(option.name)) {
             let value = option.value(text, done);
@@ -169,30 +193,47 @@ struct EmbeddedOption<'t> {
 
 impl<'t> EmbeddedOption<'t> {
     /// The option whose sign is at an offset.
-    fn at(text: &'t [u8], offset: usize) -> Option<Self> {
-        let (before, [sign, ..]) = text.split_at_checked(offset)? else { return None };
+    fn at(text: &'t [u8], offset: usize, colons: Colons) -> Option<Self> {
+        let (before, [sign, after @ ..]) = text.split_at_checked(offset)? else { return None };
         let before = before.trim_ascii_end();
-        let before = before.strip_suffix(b"\"").or_else(|| before.strip_suffix(b"'")).unwrap_or(before);
-        let name = before.rsplit(|byte| !is_in_name(*byte)).next()?;
-        let separator = before.strip_suffix(name)?.last().copied();
-        // In a URL, a colon follows a scheme, a user or a host.
-        let is_in_url = *sign == b':' && matches!(separator, Some(b'/' | b'@' | b':'));
-        (!is_in_url).then_some(Self { name, separator, sign: *sign })
+        let unquoted = before.strip_suffix(b"\"").or_else(|| before.strip_suffix(b"'"));
+        let name = unquoted.unwrap_or(before).rsplit(|byte| !is_in_name(*byte)).next()?;
+        let separator = unquoted.unwrap_or(before).strip_suffix(name)?.last().copied();
+        let is_option = match (sign, colons) {
+            (b'=', _) => true,
+            // In a URL, a colon follows a scheme, a user or a host.
+            _ if matches!(separator, Some(b'/' | b'@' | b':')) => false,
+            (_, Colons::All) => true,
+            (_, Colons::Evident) => {
+                unquoted.is_some() || after.starts_with(b" ") || name.eq_ignore_ascii_case(b"authorization")
+            }
+            (_, Colons::None) => false,
+        };
+        is_option.then_some(Self { name, separator, sign: *sign })
     }
 
     /// The value that follows the sign, without its quotes. Where its end isn't clear, it goes on.
     fn value(&self, text: &[u8], after_sign: usize) -> Range<usize> {
-        let rest = text.get(after_sign..).unwrap_or(text).trim_ascii_start();
-        let start = text.len() - rest.len();
-        let up_to = |end: u8| start..start + memchr(end, rest).unwrap_or(rest.len());
-        match (rest, self.separator) {
-            ([quote @ (b'"' | b'\''), quoted @ ..], _) => start + 1..start + 1 + quoted_length(quoted, *quote),
-            // SQL Server and ODBC quote with braces.
-            ([b'{', quoted @ ..], Some(b';')) => start + 1..start + 1 + quoted_length(quoted, b'}'),
-            (_, Some(b'?' | b'&')) => up_to(b'&'),
-            (_, Some(b';')) => up_to(b';'),
-            _ => start..start + self.unquoted_length(rest),
+        let value = text.get(after_sign..).unwrap_or(text).trim_ascii_start();
+        let start = text.len() - value.len();
+        if let [quote @ (b'"' | b'\''), quoted @ ..] = value {
+            return start + 1..start + 1 + quoted_length(quoted, *quote);
         }
+        // SQL Server and ODBC quote with braces, and Camel with `RAW(…)`. No separator in there ends the value.
+        let enclosed = match value {
+            [b'{', inner @ ..] => 1 + quoted_length(inner, b'}'),
+            [b'R', b'A', b'W', b'(', inner @ ..] => 4 + quoted_length(inner, b')'),
+            [b'R', b'A', b'W', b'{', inner @ ..] => 4 + quoted_length(inner, b'}'),
+            _ => 0,
+        };
+        let rest = value.get(enclosed..).unwrap_or(value);
+        let up_to = |end: u8| memchr2(end, b'\n', rest).unwrap_or(rest.len());
+        let length = match self.separator {
+            Some(b'?' | b'&') => up_to(b'&'),
+            Some(b';') => up_to(b';'),
+            _ => self.unquoted_length(rest),
+        };
+        start..start + enclosed + length
     }
 
     /// The number of bytes before the next option with the same sign.

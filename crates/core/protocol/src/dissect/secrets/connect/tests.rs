@@ -31,11 +31,14 @@ fn finds_secrets_only_in_the_forms_of_connect() {
     assert_eq!(secrets("task-jdbc-0", &with_schema), expected);
     let session = r#"{"key":"c2VjcmV0","algorithm":"HmacSHA256","creation-timestamp":1}"#;
     assert_eq!(secrets("session-key", session), ["c2VjcmV0"]);
+    let status = r#"{"state":"FAILED","trace":"TokenException: no driver for jdbc:x://db?password=g\n\tat a.B"}"#;
+    assert_eq!(secrets("status-task-jdbc-0", status), ["g"]);
     for (key, value) in [
         ("order-1", SETTINGS),
         ("session-key", r#"{"key":"basket"}"#),
         ("task-1", r#"{"password":"mine"}"#),
         ("task-1", r#"{"title":"wash","properties":{"token":"mine"}}"#),
+        ("task-1", r#"{"issue":{"properties":{"key":"PROJ-123"}}}"#),
         ("connector-x", "[1]"),
     ] {
         assert_eq!(secrets(key, value), [""; 0], "{key}");
@@ -48,6 +51,7 @@ fn one_rule_judges_settings_parameters_and_options() {
     let harmless = ["user", "token.timeout.ms", "secret.name", "tokenizer", "key.converter", "message.key", "bypass"];
     for name in secret.iter().chain(&harmless) {
         let expected = Vec::from_iter(secret.contains(name).then_some("x1"));
+        assert_eq!(secrets_of_setting("http.headers", &format!("Host:db,{name}:x1")), expected, "{name}");
         assert_eq!(secrets_of_setting(name, "x1"), expected, "{name}");
         for value in [
             format!("https://host/path?{name}=x1"),
@@ -73,7 +77,13 @@ fn a_secret_goes_on_where_its_end_is_not_clear() {
         ("password=two words,and more", &["two words,and more"]),
         ("token=Bearer YQ== x=1", &["Bearer YQ=="]),
         ("password='it''s' a=b", &["it''s"]),
-        ("jdbc:sqlserver://db;password={a;b}};c};x=1", &["a;b}};c"]),
+        ("jdbc:sqlserver://db;password={a;b}};c};x=1", &["{a;b}};c}"]),
+        ("jdbc:sqlserver://db; password={a;b=1}", &["{a;b=1}"]),
+        ("ftp://host?password=RAW(a&b)&binary=true", &["RAW(a&b)"]),
+        ("amqp://app:7/Kx9==@mq", &["7/Kx9=="]),
+        ("password=${env:PW:-a}", &["${env:PW:-a}"]),
+        ("Authorization:Bearer a", &["Bearer a"]),
+        ("public.tokens:customer_id;key:string,token-broker:9092", &[]),
         ("jdbc:oracle:thin:scott/a@db:1521/shop", &["a"]),
         ("mysql://app:a/b@db", &["a/b"]),
         ("redis://:p@ss@one:6379,redis://:other@two:6379", &["p@ss", "other"]),
