@@ -51,7 +51,7 @@ fn withholds_secrets_everywhere() {
         "kafkascope: saved 2 messages in generated packets; withheld: 1 secret, 1 secret in another place; left out: packet comments\n"
     );
     assert!(!contains("open-s") && !contains("sesame"));
-    assert!(contains("86400000") && contains("aaaaaaaaaaaaa") && !contains("harmless"));
+    assert!(contains("86400000") && contains("aaannaaannaaa") && !contains("harmless"));
 
     let report = slice(&["--redact", "none"], &path, &result);
     assert_eq!(report, "kafkascope: saved 2 messages in generated packets; nothing is withheld, not even passwords\n");

@@ -296,10 +296,10 @@ fn masked_keys_are_not_one_key_in_two_partitions() {
 
 #[test]
 fn masked_values_do_not_misfit_their_format() {
-    let capture = encoded(&[produced(1, "shop", "users", 0, &json!([{"value": "{}"}]))]);
+    let capture = encoded(&[produced(1, "shop", "users", 0, &json!([{"value": "[12]"}]))]);
     let (saved, _) = slice(&["--redact", "records"], &capture);
     let findings = run(&["check", "--all", "--json", "--decode", "users:value=json"], &saved).stdout;
     assert!(!contains(&findings, b"undecodable-record"));
     let export = run(&["export", "--decode", "users:value=json"], &saved).stdout;
-    assert!(contains(&export, br#""value":"**""#) && !contains(&export, b"_decodeNotes"));
+    assert!(contains(&export, br#""value":"****""#) && !contains(&export, b"_decodeNotes"));
 }

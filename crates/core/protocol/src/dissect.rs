@@ -68,7 +68,7 @@ pub use inflate::{Codec, InflateError};
 pub use json_text::minify;
 pub use marks::Marks;
 pub use masked::{
-    MASK, is_masked, is_masked_response, is_redacted_record, masked_end, may_have_masked_end, range_or_all,
+    MASK, is_masked, is_masked_response, masked_end, may_be_redacted_record, may_have_masked_end, range_or_all,
 };
 pub use overview::{RecordsOverview, producer_ids};
 pub(crate) use payload::metadata_type;
@@ -476,7 +476,7 @@ pub trait Visitor<'p> {
         self.value(member, Value::Withheld(value.bytes.len() as u32), span);
     }
 
-    /// The asterisks of a key, value or header in a record that a slice has [redacted](is_redacted_record). They say nothing
+    /// The asterisks of a key, value or header in a record that a slice has redacted. They say nothing
     /// but its length, so they get no format or schema.
     #[inline]
     fn redacted(&mut self, member: Member<'p>, bytes: &[u8], span: Span) {

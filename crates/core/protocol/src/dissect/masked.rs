@@ -34,18 +34,29 @@ pub fn is_masked(bytes: &[u8]) -> bool {
     !bytes.is_empty() && bytes.iter().all(|byte| *byte == MASK)
 }
 
-/// Whether a slice has left nothing of a record's key and value. Beside a readable value, `*` is a key like any other.
+/// Whether a record has nothing but asterisks, so that it proves nothing. Beside a readable value, `*` is a key like any other.
 #[inline]
-pub fn is_redacted_record(key: Option<&[u8]>, value: Option<&[u8]>) -> bool {
+pub fn may_be_redacted_record(key: Option<&[u8]>, value: Option<&[u8]>) -> bool {
     match (key.unwrap_or_default(), value.unwrap_or_default()) {
         ([], only) | (only, []) => is_masked(only),
         (key, value) => is_masked(key) && is_masked(value),
     }
 }
 
+/// Whether a record has too many asterisks to be real data. In Avro, one of them is the number 21.
+#[inline]
+pub(super) fn is_redacted_record(key: Option<&[u8]>, value: Option<&[u8]>) -> bool {
+    const MIN_LENGTH_ALONE: usize = 3;
+    may_be_redacted_record(key, value)
+        && match [key, value].map(|part| part.map_or(0, <[u8]>::len)) {
+            [0, length] | [length, 0] => length >= MIN_LENGTH_ALONE,
+            _ => true,
+        }
+}
+
 /// A quick test that fails for most records that aren't redacted. `fields` start a few numbers before the key.
 #[inline]
-pub(super) fn may_be_redacted_record(fields: &[u8]) -> bool {
+pub(super) fn has_mask_at_start(fields: &[u8]) -> bool {
     /// Attributes, two deltas and two lengths, each in its longest form, and one byte of contents.
     const START: usize = 1 + 10 + 5 + 5 + 5 + 1;
     fields.get(..START).unwrap_or(fields).contains(&MASK)

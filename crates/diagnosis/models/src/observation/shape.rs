@@ -1,6 +1,6 @@
 //! What batches are like: codec, format, kind of values and size. It has nothing of their contents.
 
-use kafkascope_protocol::dissect::{BatchInfo, ReadRecord, is_redacted_record};
+use kafkascope_protocol::dissect::{BatchInfo, ReadRecord, may_be_redacted_record};
 use kafkascope_protocol::values::framing::likely_id;
 use kafkascope_protocol::wire::Bytes;
 use kafkascope_protocol::wire::batch::batch_header;
@@ -89,7 +89,7 @@ impl Shape {
     #[inline]
     pub(super) fn add_record(&mut self, record: &ReadRecord<'_>, count: u32) {
         self.largest_record = self.largest_record.max(record.size);
-        let is_redacted = || is_redacted_record(record.key, record.value);
+        let is_redacted = || may_be_redacted_record(record.key, record.value);
         if record.index < MAX_JUDGED {
             self.traits |= 1 << (KEYS + u8::from(record.key.is_some()));
             if record.value.is_none_or(<[u8]>::is_empty) || !is_redacted() {

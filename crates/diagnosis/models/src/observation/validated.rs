@@ -4,7 +4,7 @@ use std::hash::BuildHasher;
 use std::ops::Range;
 
 use foldhash::quality::FixedState;
-use kafkascope_protocol::dissect::{Carrier, Flaw, ReadRecord, Validation, Validator, is_redacted_record};
+use kafkascope_protocol::dissect::{Carrier, Flaw, ReadRecord, Validation, Validator, may_be_redacted_record};
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::{Field, Observation, Row, key_hash};
@@ -131,7 +131,7 @@ impl<'p> Observation<'p> {
                 return;
             }
             has_null_key |= record.key.is_none();
-            if record.batch == 0 && record.index == 0 && !is_redacted_record(record.key, record.value) {
+            if record.batch == 0 && record.index == 0 && !may_be_redacted_record(record.key, record.value) {
                 first_key = record.key.map(key_hash);
             }
             if let Some(batch) = batches.get_mut(record.batch as usize) {

@@ -6,7 +6,7 @@ use crate::dissect::array::StructArray;
 use crate::dissect::container::Compression;
 use crate::dissect::decoders::Formats;
 use crate::dissect::header_formats::known_format;
-use crate::dissect::masked::{is_masked, is_redacted_record, may_be_redacted_record};
+use crate::dissect::masked::{has_mask_at_start, is_masked, is_redacted_record};
 use crate::dissect::state::{Alignment, SecretPolicy, ValueSchema};
 use crate::dissect::walk::{Halt, Walker};
 use crate::dissect::{
@@ -229,7 +229,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         // They come after the key and the value that they are about.
         let [key_header, value_header] =
             if self.schemas.is_some() { SchemaHeader::of_record(headers_of(*input)) } else { [None; 2] };
-        self.state.is_redacted = may_be_redacted_record(input.as_slice())
+        self.state.is_redacted = has_mask_at_start(input.as_slice())
             && wire::read(input.as_slice(), batch::record)
                 .is_some_and(|record| is_redacted_record(record.key, record.value));
         self.value(input, list.layout, Member::Field(attributes), false)?;

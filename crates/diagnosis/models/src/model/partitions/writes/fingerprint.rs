@@ -3,7 +3,7 @@
 use std::hash::BuildHasher;
 
 use foldhash::quality::FixedState;
-use kafkascope_protocol::dissect::{BatchInfo, Codec, inflate, is_redacted_record};
+use kafkascope_protocol::dissect::{BatchInfo, Codec, inflate, may_be_redacted_record};
 use kafkascope_protocol::wire::batch::{batch_header, legacy_record, message_header, sized_record};
 use kafkascope_protocol::wire::{self, Bytes};
 
@@ -44,7 +44,7 @@ fn read_batch(info: BatchInfo, batch: &[u8], limit: usize, fingerprints: &mut Ve
     let hasher = FixedState::default();
     if let Ok((key_and_value, _)) = message_header(Bytes::new(batch)) {
         let contents = hasher.hash_one(key_and_value.as_slice());
-        let is_masked = wire::read(batch, legacy_record).is_some_and(|[key, value]| is_redacted_record(key, value));
+        let is_masked = wire::read(batch, legacy_record).is_some_and(|[key, value]| may_be_redacted_record(key, value));
         fingerprints.push(Fingerprint { contents, is_masked, timestamp: info.base_timestamp });
         return Some(());
     }
@@ -61,7 +61,7 @@ fn read_batch(info: BatchInfo, batch: &[u8], limit: usize, fingerprints: &mut Ve
         let (after, record) = sized_record(rest).ok()?;
         fingerprints.push(Fingerprint {
             contents: hasher.hash_one((record.key, record.value, record.headers)),
-            is_masked: is_redacted_record(record.key, record.value),
+            is_masked: may_be_redacted_record(record.key, record.value),
             timestamp: info.base_timestamp.wrapping_add(record.timestamp_delta),
         });
         rest = after;
