@@ -113,7 +113,7 @@ fn dispatch(command: &Command, context: &mut Context) -> anyhow::Result<End> {
         Command::Packets(arguments) => packets::list(arguments, context),
         Command::Show(arguments) if !arguments.packet.is_empty() => packets::show(arguments, context),
         Command::Show(arguments) => show::run(arguments, context),
-        Command::Records(arguments) => list::records(arguments, context).run(context),
+        Command::Records(arguments) => list::records(arguments, context)?.run(context),
         Command::Export(export) => export::printer(export, context)?.run(context),
         Command::Stats(arguments) => stats::run(arguments, context),
         Command::Describe(arguments) => describe::run(arguments, context),

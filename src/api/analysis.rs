@@ -60,13 +60,10 @@ impl Capture {
     pub fn with_filter(mut self, filter: &str) -> Result<Self, Error> {
         self.check_unread()?;
         let parse = |text: &str| {
-            Filter::parse(text, &SCHEMAS, &Zone::utc()).map_err(|error| Error::Filter { reason: error.to_string() })
+            Filter::parse_for_messages_or_records(text, &SCHEMAS, &Zone::utc()).map_err(|error| invalid(&error))
         };
         let filter = parse(filter)?;
-        if let Some(condition) = filter.conditions.iter().find(|it| it.field.source() == Source::Exchange) {
-            let reason = format!("{} is a property of exchanges, not of messages", condition.field);
-            return Err(Error::Filter { reason });
-        }
+        check_exchanges(&filter.for_records(&SCHEMAS).unwrap_or_else(|_| filter.clone()))?;
         self.filter = Some(match self.filter.take() {
             // The parser enforces the limits of a filter.
             Some(earlier) => parse(&format!("({}) and ({})", earlier.text, filter.text))?,
@@ -76,7 +73,8 @@ impl Capture {
     }
 
     /// Iterates over the records that were produced, fetched and replicated, as `kafkascope records` does. A filter
-    /// selects single records, not whole messages.
+    /// selects single records, not whole messages, and can name the fields of records, such as `aborted`. Elsewhere, such
+    /// a filter is an [`Error::Filter`].
     ///
     /// ```
     /// use kafkascope::analysis::Role;
@@ -92,9 +90,11 @@ impl Capture {
     /// ```
     ///
     /// # Errors
-    /// If messages were read already.
+    /// If messages were read already, or the filter doesn't suit records.
     pub fn records(mut self) -> Result<Records, Error> {
         self.check_unread()?;
+        let for_records = self.filter.as_ref().map(|filter| filter.for_records(&SCHEMAS));
+        self.filter = for_records.transpose().map_err(|error| invalid(&error))?;
         Records::start(self.take_question())
     }
 
@@ -115,6 +115,7 @@ impl Capture {
     pub fn analyze(mut self) -> Result<Report, Error> {
         self.check_unread()?;
         let mut question = self.take_question();
+        check_for_messages(question.filter.as_ref())?;
         // Any later message of a stream may name a topic that the filter asks for.
         if question.filter.as_ref().is_some_and(Filter::asks_for_topics) {
             (question.captures, question.early_damage) = question.captures.into_copies(Reread::No, u64::MAX)?;
@@ -125,7 +126,8 @@ impl Capture {
     /// The next message that matches the filter.
     pub(super) fn next_match(&mut self) -> Option<Result<CapturedMessage, Error>> {
         if !self.has_started {
-            match items::start(self.take_question()) {
+            let question = self.take_question();
+            match check_for_messages(question.filter.as_ref()).and_then(|()| items::start(question)) {
                 Ok(stream) => self.matches = Some(stream),
                 Err(error) => return Some(Err(error)),
             }
@@ -148,6 +150,23 @@ impl Capture {
             filter: self.filter.clone(),
             early_damage: Vec::new(),
         }
+    }
+}
+
+fn invalid(reason: &dyn ToString) -> Error {
+    Error::Filter { reason: reason.to_string() }
+}
+
+/// Refuses a filter that only suits records.
+fn check_for_messages(filter: Option<&Filter>) -> Result<(), Error> {
+    let Some(filter) = filter else { return Ok(()) };
+    filter.refusal().map_or_else(|| check_exchanges(filter), |reason| Err(invalid(&reason)))
+}
+
+fn check_exchanges(filter: &Filter) -> Result<(), Error> {
+    match filter.conditions.iter().find(|condition| condition.field.source() == Source::Exchange) {
+        Some(condition) => Err(invalid(&format!("{} is a property of exchanges, not of messages", condition.field))),
+        None => Ok(()),
     }
 }
 

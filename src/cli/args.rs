@@ -354,6 +354,12 @@ pub(crate) struct RecordsArgs {
     /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "text")]
     pub(crate) format: RecordsFormat,
+    /// Print these fields, separated by tabs: key,value
+    ///
+    /// They are the columns of `export --table records`, and the other fields that have one value for each record. A text
+    /// of one line is printed as it is, so `kcat -P -K` can read keys and values. Others get backslash escapes.
+    #[arg(long, value_name = "FIELD,...", value_delimiter = ',')]
+    pub(crate) fields: Vec<String>,
 }
 
 const RECORDS_EXAMPLES: &str = "Filters and --count select records instead of messages.

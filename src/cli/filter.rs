@@ -1,14 +1,14 @@
 //! The filter of `--filter`, `--from`, `--to` and `--message`, and the names of fields.
 
 use anyhow::{Context as _, anyhow, bail};
-use clap::ValueEnum;
 use kafkascope_base::table::wrap;
 use kafkascope_base::user_info::arguments::hidden;
 use kafkascope_formats::grouping::FieldColumns;
-use kafkascope_formats::tables::Table;
 use kafkascope_pipeline::Numbers;
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_query::filter::{FIELDS, Field, FieldInfo, Filter, Source, WIRESHARK_FIELDS};
+use kafkascope_query::filter::{
+    FIELDS, Field, FieldInfo, Filter, Getter, RowKind, Source, WIRESHARK_FIELDS, WholeGetter, WholeValue,
+};
 use kafkascope_query::zone::Zone;
 
 use super::args::{CaptureOptions, HELP_WIDTH};
@@ -26,27 +26,27 @@ pub(super) struct FilterOptions {
 }
 
 impl FilterOptions {
-    /// `numbers` are those of `--message`, if they become a filter. `table` is what the command writes, if it is one.
+    /// `numbers` are those of `--message`, if they become a filter. `rows` are what the command selects.
     pub(super) fn parse(
         options: &CaptureOptions,
         numbers: &[Numbers],
-        table: Option<Table>,
+        rows: RowKind,
         catalog: &Catalog,
     ) -> anyhow::Result<Self> {
         let zone = &options.time_zone;
         let text = options.filter.as_deref().filter(|text| !text.trim().is_empty());
-        let parse = |text: &str| typed_filter(text, table, catalog, zone);
+        let parse = |text: &str| typed_filter(text, rows, catalog, zone);
         // The mark below a mistake has to fit the text without passwords.
         let typed =
             text.map(|text| parse(text).map_err(|error| parse(&hidden(text)).err().unwrap_or(error))).transpose()?;
         let mut ranges = Vec::new();
         for (option, operator, time) in [("--from", ">=", &options.from), ("--to", "<", &options.to)] {
             if let Some(time) = time {
-                ranges.push(bound(operator, time, catalog, zone).with_context(|| format!("invalid {option}"))?);
+                ranges.push(bound(rows, operator, time, catalog, zone).with_context(|| format!("invalid {option}"))?);
             }
         }
         if !numbers.is_empty() {
-            ranges.push(Filter::parse(&on_index(numbers), catalog, zone).context("invalid --message")?);
+            ranges.push(Filter::parse_for(rows, &on_index(numbers), catalog, zone).context("invalid --message")?);
         }
         Ok(Self { typed, text: text.map(str::to_owned), ranges })
     }
@@ -62,27 +62,18 @@ impl FilterOptions {
     }
 }
 
-fn typed_filter(text: &str, table: Option<Table>, catalog: &Catalog, zone: &Zone) -> anyhow::Result<Filter> {
-    let parse = |table: Table| Filter::parse_for_table(text, catalog, zone, &table.filter_columns(catalog));
-    let filter =
-        table.map_or_else(|| Filter::parse(text, catalog, zone), parse).map_err(
-            |error| match Table::value_variants().iter().find(|other| parse(**other).is_ok()) {
-                Some(other) => {
-                    anyhow!("{error}\ntip: it is a column, so it works in `kafkascope export --table {}`", other.name())
-                }
-                None if error.text.get(error.at.clone()).is_some_and(names_lag) => {
-                    anyhow!("{error}\ntip: for the lag of consumers, use `kafkascope stats --by group`")
-                }
-                None => error.into(),
-            },
-        )?;
-    let hidden = table.map(Table::columns_hidden_by_fields).unwrap_or_default();
-    let mut words = text.split(|letter: char| !letter.is_alphanumeric() && !matches!(letter, '_' | '.'));
-    Ok(match words.find(|word| hidden.contains(word)) {
-        Some(name) => {
-            filter.with_note(format!("in a filter, {name} is a field of the message, not the table's column"))
+fn typed_filter(text: &str, rows: RowKind, catalog: &Catalog, zone: &Zone) -> anyhow::Result<Filter> {
+    let parse = |rows: RowKind| Filter::parse_for(rows, text, catalog, zone);
+    parse(rows).map_err(|error| {
+        let others = [RowKind::Records, RowKind::Batches, RowKind::Fields, RowKind::Messages];
+        match others.into_iter().find(|other| parse(*other).is_ok()) {
+            Some(RowKind::Records) => anyhow!("{error}\ntip: this filter works in `kafkascope records`"),
+            Some(other) => anyhow!("{error}\ntip: this filter works in `kafkascope export --table {}`", other.name()),
+            None if error.text.get(error.at.clone()).is_some_and(names_lag) => {
+                anyhow!("{error}\ntip: for the lag of consumers, use `kafkascope stats --by group`")
+            }
+            None => error.into(),
         }
-        None => filter,
     })
 }
 
@@ -103,11 +94,11 @@ fn on_index(numbers: &[Numbers]) -> String {
     }
 }
 
-fn bound(operator: &str, time: &str, catalog: &Catalog, zone: &Zone) -> anyhow::Result<Filter> {
+fn bound(rows: RowKind, operator: &str, time: &str, catalog: &Catalog, zone: &Zone) -> anyhow::Result<Filter> {
     if time.contains(['"', '\\']) {
         bail!("expected a time");
     }
-    Ok(Filter::parse(&format!("time {operator} \"{time}\""), catalog, zone)?)
+    Ok(Filter::parse_for(rows, &format!("time {operator} \"{time}\""), catalog, zone)?)
 }
 
 /// Parses the names of `--fields`, if there are any.
@@ -115,15 +106,15 @@ pub(super) fn columns(names: &[String], context: &Context) -> anyhow::Result<Opt
     if names.is_empty() {
         return Ok(None);
     }
-    if names.iter().any(|name| name == "topics") {
-        context.terminal.note("topics is an array in messages, and is printed as its length; their names are in topic");
-    }
     FieldColumns::new(names, context.input.catalog).map(Some).map_err(anyhow::Error::msg).context("invalid --fields")
 }
 
-/// The lines about a field in `--filter help`.
+/// The lines about a field in `--filter help`. Only those that suit a column of `list` start at the margin.
 fn help_of(info: &FieldInfo) -> String {
-    const NAME_WIDTH: usize = 16;
+    let is_long =
+        matches!(info.field.getter(), Getter::Whole(WholeGetter { value: WholeValue::Body | WholeValue::Hex, .. }));
+    let indent = if info.is_of_messages() && !is_long { "" } else { "  " };
+    let name_width = if info.is_of_messages() { 16 } else { 21 };
     let others: Vec<&str> = info.other_names().collect();
     let mut clauses = vec![info.about.to_owned()];
     if info.field.source() == Source::Exchange {
@@ -133,17 +124,24 @@ fn help_of(info: &FieldInfo) -> String {
         clauses.push(format!("also {}", others.join(", ")));
     }
     let text = clauses.join("; ");
-    let lines = wrap(&text, HELP_WIDTH - NAME_WIDTH, 0).join(&format!("\n{:NAME_WIDTH$}", ""));
-    format!("{:1$}  {lines}", info.name, NAME_WIDTH - 2)
+    let lines = wrap(&text, HELP_WIDTH - name_width, 0).join(&format!("\n{:name_width$}", ""));
+    format!("{indent}{:1$}  {lines}", info.name, name_width - indent.len() - 2)
 }
 
 /// The fields that filters can name, for `--filter help`.
 pub(super) fn fields() -> String {
-    let fields: Vec<String> = FIELDS.iter().filter(|info| info.field != Field::Summary).map(help_of).collect();
+    let mut fields = Vec::new();
+    for rows in RowKind::ALL {
+        if rows != RowKind::Messages {
+            fields.push(format!("\nOf {}:", rows.name()));
+        }
+        fields.extend(FIELDS.iter().filter(|info| info.rows == rows && info.field != Field::Summary).map(help_of));
+    }
     let more = "\
 The name decides the unit: latency_ms is a number of milliseconds, and api_key is the number of the API.
 summary is the text for people at the end of a line of `list`.
-Name any other field by the end of its path in the JSON output: records.key, minBytes.
+Where the rows are batches or records, their own fields come first: size is that of a batch, and key that of a record.
+Name any other field by the end of its path in the JSON output: records.key, minBytes. A path with body. is exact.
 The value of a header is records.headers.NAME.
 
 Conditions:
@@ -151,7 +149,8 @@ Conditions:
   a!=b means `not a=b`, so it also matches where the field is absent. Combine conditions with not, and, or and
   parentheses; `and` precedes `or`, and can be left out.
   In a record, text that is a decimal number counts as that number for < <= > >= and ranges, but not for =.
-  A time stands for a period: time>10:00 starts at 10:01, and time>=10:00 includes that minute.
+  A time stands for a period: time>10:00 starts at 10:01, and time>=10:00 includes that minute. So does a date in
+  a record, which is only compared with text in the form of ISO 8601.
 
 What a filter selects:
   A response also has the fields of its request's body, unless its own schema has a field of that name. Its topics,

@@ -3,8 +3,8 @@
 use anyhow::bail;
 use kafkascope_formats::fold::{self, FoldFormat};
 use kafkascope_formats::list::fields;
-use kafkascope_formats::records;
-use kafkascope_formats::tables::{Precedence, TableFormat, TableLayout};
+use kafkascope_formats::records::{self, RecordsFormat};
+use kafkascope_formats::tables::{Precedence, Table, TableFormat, TableLayout};
 use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_query::filter::Field;
 
@@ -60,11 +60,22 @@ fn lines(arguments: &ListArgs, context: &Context) -> anyhow::Result<Printer> {
     Ok(Printer::new(traits, move |input, options, out| fields::write(input, &columns, options, out)))
 }
 
-pub(super) fn records(arguments: &RecordsArgs, context: &Context) -> Printer {
+pub(super) fn records(arguments: &RecordsArgs, context: &Context) -> anyhow::Result<Printer> {
     if context.output.style.time == Some(TimeFormat::Delta) {
         context.terminal.note("records have no --time delta; their times count from the first packet");
     }
     let traits = FormatTraits { selects_records: true, ..FormatTraits::browsed() };
     let format = arguments.format;
-    Printer::new(traits, move |input, options, out| records::write(input, format, options, out))
+    let chosen = match format {
+        _ if arguments.fields.is_empty() => None,
+        RecordsFormat::Value => bail!("--format value has no fields; leave out one of the two options"),
+        // In text, as in CSV, the values of a field are separated by commas.
+        RecordsFormat::Text => Some(TableFormat::Csv),
+        RecordsFormat::Ndjson => Some(TableFormat::Ndjson),
+    };
+    let choose = |format| {
+        export::choose(TableLayout::new(Table::Records, format), &arguments.fields, Precedence::Table, context)
+    };
+    let layout = chosen.map(choose).transpose()?;
+    Ok(Printer::new(traits, move |input, options, out| records::write(input, format, layout.clone(), options, out)))
 }

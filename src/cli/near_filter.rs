@@ -10,7 +10,7 @@ use kafkascope_pipeline::{self as pipeline, CaptureInput, Numbers, Renderer, Rep
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, TopicNames};
 use kafkascope_query::exchange::{ExchangeFilter, Exchanges, Half, Link, LinkReader};
 use kafkascope_query::filter::{Filter, Matcher, Source};
-use kafkascope_query::records::{self, Decoding, Found};
+use kafkascope_query::records::{self, Decoding};
 use kafkascope_traffic::capture::Captures;
 use kafkascope_traffic::conversation::{Event, Item, Message};
 use kafkascope_traffic::stream::KeyLog;
@@ -54,12 +54,14 @@ impl Rereading<'_> {
     pub(super) fn advice(&self, context: &Context) -> Option<String> {
         let input = &context.input;
         let typed = input.filter_options.typed.as_ref()?;
-        // The columns of a table aren't tried.
-        let may_join = self.selected == Selected::Messages && typed.on_columns.is_none();
-        if may_join && self.matches(typed, Selected::Exchanges, context) == Some(true) {
+        // Only the command itself reads the leaves, or counts the records, that such conditions are about.
+        if self.selected != Selected::Records && !typed.conditions_from(Source::Row).is_empty() {
+            return None;
+        }
+        if self.selected == Selected::Messages && self.matches(typed, Selected::Exchanges, context) == Some(true) {
             return Some("a request and its response match together; see `kafkascope list --exchanges`".to_owned());
         }
-        let parse = |text: &String| Filter::parse(text, input.catalog, &context.output.style.zone).ok();
+        let parse = |text: &String| Filter::parse_for(typed.rows, text, input.catalog, &context.output.style.zone).ok();
         let first_match = |candidates: Vec<String>| {
             let mut filters = candidates.iter().filter_map(parse).take(MAX_CANDIDATES);
             filters.find(|near| self.matches(near, self.selected, context) == Some(true))
@@ -96,7 +98,6 @@ impl Rereading<'_> {
         }
         let mut captures = self.open()?;
         filter.resolve_times(captures.peek_time().ok()??, &|time| Some(self.open()?.reaches(time)));
-        let filter = if selected == Selected::Records { filter.for_records() } else { filter };
         let matcher = Matcher::new(Arc::new(filter), input.decoding);
         let bytes = captures.meter();
         let mut messages = self.messages(captures, context);
@@ -163,9 +164,7 @@ impl<'p> Renderer<'p> for Matches<'p> {
             return FaultSummary::default();
         };
         let mut has_match = false;
-        records::read(message, (decoding, Decoding::Wanted), (rows.filter, rows.history), &mut |found| {
-            has_match |= matches!(found, Found::Record(..));
-        });
+        records::read(message, (decoding, Decoding::Wanted), (rows.filter, rows.history), &mut |_| has_match = true);
         numbers.extend(has_match.then_some(message.index));
         FaultSummary::default()
     }

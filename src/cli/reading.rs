@@ -299,7 +299,7 @@ fn process(
     }
     let on_period = summary.omissions.note_on_period();
     let on_cells = summary.empty_fields.iter().chain(&summary.changed_cells);
-    let on_results = on_cells.chain(&summary.uncounted_rows).chain(&summary.column_words).chain(&on_period);
+    let on_results = on_cells.chain(&summary.uncounted_rows).chain(&on_period);
     for text in text.iter().chain(&no_match).chain(&meanings).chain(on_results).chain(&look_ahead) {
         terminal.note(&format!("{prefix}{text}"));
     }
@@ -386,7 +386,7 @@ pub(super) fn progress_text(captures: &Captures, keys: &KeyLog) -> impl Fn() -> 
     move || searching(&searches).unwrap_or_else(|| progress::reading(meter.load(Ordering::Relaxed), total))
 }
 
-/// The filter as a format applies it. Fails if it needs exchanges, and the format has requests and responses apart.
+/// The filter of the command line. Fails if it needs exchanges, and the format has requests and responses apart.
 fn filter_for(traits: FormatTraits, context: &Context) -> anyhow::Result<Option<Filter>> {
     let Some(filter) = context.input.filter.clone() else { return Ok(None) };
     if !traits.has_exchanges
@@ -394,7 +394,7 @@ fn filter_for(traits: FormatTraits, context: &Context) -> anyhow::Result<Option<
     {
         bail!("{} is a property of exchanges; use it with `kafkascope list --exchanges`", condition.field);
     }
-    Ok(Some(if traits.selects_records { filter.for_records() } else { filter }))
+    Ok(Some(filter))
 }
 
 /// How many bytes of the captures are searched for names. A terminal may get an id instead of a name, but never other messages

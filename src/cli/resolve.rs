@@ -16,7 +16,7 @@ use kafkascope_formats::tables::Table;
 use kafkascope_pipeline::Numbers;
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_query::filter::Filter;
+use kafkascope_query::filter::{Filter, RowKind};
 use kafkascope_traffic::capture::expand_folders;
 
 use self::results::Results;
@@ -29,7 +29,7 @@ use super::filter::FilterOptions;
 use super::input::Input;
 use super::output::{Guards, Output, Style, Target};
 use super::terminal::{Device, Terminal, log};
-use super::{catalog, debug, values};
+use super::{catalog, debug, stats, values};
 
 /// Resolves the options. It reports a refused output, and invalid schemas, filters and rules, before a command waits
 /// for any input.
@@ -126,7 +126,7 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
         FilterOptions::parse(
             capture,
             numbers_in_filter,
-            table_of(&line.command, line.common.output.as_deref()),
+            rows_of(&line.command, line.common.output.as_deref(), catalog),
             catalog,
         )?
     };
@@ -197,16 +197,21 @@ fn needs_settings(line: &CommandLine, terminal: Terminal) -> bool {
     }
 }
 
-/// The table whose rows a command writes, so that a filter can name its columns.
-fn table_of(command: &Command, output: Option<&Path>) -> Option<Table> {
+/// The rows that the filter of a command selects, which decide what its names mean.
+fn rows_of(command: &Command, output: Option<&Path>, catalog: &Catalog) -> RowKind {
     match command {
-        Command::Export(export) => export.table(output),
-        Command::Records(_) => Some(Table::Records),
-        Command::List(list) if list.exchanges && !list.fields.is_empty() => Some(Table::Exchanges),
-        Command::Live(LiveArgs { session, .. }) | Command::Proxy(ProxyArgs { session, .. }) => {
-            table_of(&session.command()?, output)
+        Command::Export(export) if export.exchanges => RowKind::Exchanges,
+        Command::Export(export) => export.table(output).map_or(RowKind::Messages, Table::rows),
+        Command::Records(_) => RowKind::Records,
+        Command::List(list) if list.exchanges => RowKind::Exchanges,
+        // The command reports an invalid query itself.
+        Command::Stats(arguments) => {
+            stats::query(arguments, catalog).map_or(RowKind::Messages, |query| query.row_kind())
         }
-        _ => None,
+        Command::Live(LiveArgs { session, .. }) | Command::Proxy(ProxyArgs { session, .. }) => {
+            session.command().map_or(RowKind::Messages, |command| rows_of(&command, output, catalog))
+        }
+        _ => RowKind::Messages,
     }
 }
 
@@ -246,8 +251,10 @@ fn session_shows_records(session: &SessionArgs, terminal: Terminal) -> bool {
 
 /// Whether a field may lead into a key, a value or a header.
 fn names_contents(fields: &[String]) -> bool {
-    let names = fields.iter().flat_map(|field| field.split('.'));
-    names
-        .map(|name| name.trim().trim_start_matches('_').to_lowercase())
-        .any(|name| matches!(&*name, "key" | "value" | "headers"))
+    let is_content = |name: &str| {
+        let name = name.trim().trim_start_matches('_').to_lowercase();
+        // Also `value_schema` and its like.
+        name == "headers" || matches!(name.split('_').next(), Some("key" | "value"))
+    };
+    fields.iter().any(|field| field.trim() == "body" || field.split('.').any(is_content))
 }

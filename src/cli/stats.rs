@@ -1,6 +1,8 @@
 //! `kafkascope stats`: what a capture contains.
 
 use anyhow::bail;
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::filter::{Filter, RowKind};
 use kafkascope_report::stats::{self, Query, StatsFormat};
 
 use super::args::StatsArgs;
@@ -15,8 +17,11 @@ pub(super) fn run(arguments: &StatsArgs, context: &Context) -> anyhow::Result<En
     if let Some((option, _)) = of_tables.iter().find(|(_, is_given)| *is_given && by.is_empty() && interval.is_none()) {
         bail!("{option} needs a single table: add --by or --interval");
     }
-    let query = Query::new(by, interval, sort.as_deref(), top.map(usize::from), context.input.catalog);
-    let query = query.map_err(anyhow::Error::msg)?;
+    let query = query(arguments, context.input.catalog).map_err(anyhow::Error::msg)?;
+    let is_part = context.input.count.is_some() || context.input.filter.as_ref().is_some_and(Filter::has_range);
+    if query.row_kind() == RowKind::Exchanges && is_part {
+        bail!("a range of times or messages cuts exchanges in two; select it with `kafkascope slice` first");
+    }
     reading::read_as(
         FormatTraits {
             counts_records: query.counts_records(),
@@ -26,4 +31,9 @@ pub(super) fn run(arguments: &StatsArgs, context: &Context) -> anyhow::Result<En
         &|input, options, out| stats::write(input, &query, format, options, out),
         context,
     )
+}
+
+pub(super) fn query(arguments: &StatsArgs, catalog: &Catalog) -> Result<Query, String> {
+    let StatsArgs { ref by, ref sort, top, interval, .. } = *arguments;
+    Query::new(by, interval, sort.as_deref(), top.map(usize::from), catalog)
 }

@@ -145,7 +145,7 @@ fn anomalies(summary: &Summary) -> [Count<'static>; 18] {
         ("before_stream_start", streams.before_start, "packet(s) ignored because the stream began with later data"),
         ("nat_connections", streams.translated, "connection(s) captured before and after NAT, counted once"),
         ("nat_recognized_late", streams.translated_late, "of them recognized late, so some messages may appear twice"),
-        ("forwarded", summary.forwarded, "message(s) forwarded by a proxy, counted once"),
+        ("forwarded", summary.forwarded, "message(s) captured again where a proxy forwarded them"),
         ("one_direction", messages.one_way, "connection(s) captured in one direction only"),
         ("guessed_unconfirmed", messages.unconfirmed, "message start(s) guessed"),
         ("unmatched_responses", messages.unmatched, "unmatched response(s)"),

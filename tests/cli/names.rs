@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use clap::ValueEnum;
 use kafkascope_formats::tables::Table;
 use kafkascope_protocol::protocol::Side;
-use kafkascope_query::filter::{FIELDS, Source, quote};
+use kafkascope_query::filter::{FIELDS, RowKind, quote};
 use serde_json::{Value, json};
 
 use crate::{json_values, kafkascope, stderr, stderr_of_usage_error, stdout};
@@ -80,7 +80,7 @@ fn every_name_of_a_field_is_a_column_whose_values_select_their_messages() {
         "tests/data/security/wrong-key.pcap",
         generated.path().to_str().unwrap(),
     ];
-    let of_messages = FIELDS.iter().filter(|info| info.field.source() != Source::Exchange);
+    let of_messages = FIELDS.iter().filter(|info| info.is_of_messages());
     let names = of_messages.flat_map(|info| [info.name].into_iter().chain(info.other_names()));
     // `key` is only for filters. The others are rounded, have no unit, or are text with wildcards.
     let is_unfit = |name: &str| ["key", "records.age", "summary"].contains(&name) || has_form_in_milliseconds(name);
@@ -443,15 +443,19 @@ fn assert_table(page: &str, header: &str, rows: impl Iterator<Item = String>) {
 fn the_manual_has_its_names_from_the_table_of_fields() {
     let quoted =
         |names: &mut dyn Iterator<Item = &str>| names.map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
-    let fields = FIELDS.iter().map(|info| {
-        let of_forms = info.forms.iter().map(|form| form.names[0]);
-        format!("| {} | {} |\n", quoted(&mut [info.name].into_iter().chain(of_forms)), info.about)
-    });
-    assert_table("docs/filter.md", "| field | value |", fields);
+    let lines = |kinds: &'static [RowKind]| {
+        FIELDS.iter().filter(|info| kinds.contains(&info.rows)).map(|info| {
+            let of_forms = info.forms.iter().map(|form| form.names[0]);
+            format!("| {} | {} |\n", quoted(&mut [info.name].into_iter().chain(of_forms)), info.about)
+        })
+    };
+    assert_table("docs/filter.md", "| field | value |", lines(&[RowKind::Messages]));
+    assert_table("docs/formats.md", "| field of an exchange | value |", lines(&[RowKind::Exchanges]));
+    assert_table("docs/formats.md", "| field of a batch | value |", lines(&[RowKind::Batches]));
+    assert_table("docs/formats.md", "| field of a record | value |", lines(&[RowKind::Records]));
+    assert_table("docs/formats.md", "| field of a leaf | value |", lines(&[RowKind::Fields]));
 
-    let tables = Table::value_variants().iter().map(|table| {
-        let name = table.to_possible_value().unwrap().get_name().to_owned();
-        format!("| {name} | {} |\n", quoted(&mut table.fields()))
-    });
-    assert_table("docs/formats.md", "| table | fields among its columns |", tables);
+    let tables = Table::value_variants().iter();
+    let tables = tables.map(|table| format!("| {} | {} |\n", table.rows().name(), quoted(&mut table.column_names())));
+    assert_table("docs/formats.md", "| table | columns |", tables);
 }

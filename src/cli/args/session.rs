@@ -109,9 +109,9 @@ impl SessionArgs {
         }
         let Self { exchanges, events, .. } = *self;
         let fields = self.fields.clone();
-        if self.records && fields.is_empty() {
+        if self.records && (fields.is_empty() || self.export.is_none()) {
             let format = if self.export.is_some() { RecordsFormat::Ndjson } else { RecordsFormat::Text };
-            return Some(Command::Records(RecordsArgs { files: Files::default(), format }));
+            return Some(Command::Records(RecordsArgs { files: Files::default(), format, fields }));
         }
         let Some(format) = self.export.map(ExportFormat::Messages) else {
             return Some(Command::List(ListArgs { exchanges, events, fields, ..ListArgs::default() }));

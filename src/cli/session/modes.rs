@@ -19,7 +19,7 @@ pub(super) fn printer(
     check_formats(arguments)?;
     match arguments.command() {
         Some(Command::List(list)) => list::printer(&list, context),
-        Some(Command::Records(records)) => Ok(list::records(&records, context)),
+        Some(Command::Records(records)) => list::records(&records, context),
         Some(Command::Export(export)) => export::printer(&export, context),
         _ => repeated_report(arguments, recording.cloned(), context),
     }
@@ -33,8 +33,8 @@ fn check_formats(arguments: &SessionArgs) -> anyhow::Result<()> {
             let what = if arguments.records { "records" } else { "fields" };
             bail!("{what} can't be written as {}; use --export without a format", format.name)
         }
-        None if has_fields && (arguments.records || arguments.exchanges) => {
-            bail!("the fields of exchanges and records are a table; add --export")
+        None if has_fields && arguments.exchanges => {
+            bail!("the fields of exchanges are a table; add --export")
         }
         _ => Ok(()),
     }

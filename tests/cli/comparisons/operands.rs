@@ -170,6 +170,7 @@ fn typed_number(ty: FieldType, number: i64, zone: &Zone) -> Option<(String, Oper
     let time = Operand::CaptureTime(Time::from_nanoseconds((1_800_000_000 + number) * Time::SECOND), zone);
     Some(match ty {
         FieldType::Number
+        | FieldType::Count
         | FieldType::Size
         | FieldType::ApiKey
         | FieldType::Code(_)
@@ -191,6 +192,8 @@ fn typed_number(ty: FieldType, number: i64, zone: &Zone) -> Option<(String, Oper
         | FieldType::Side
         | FieldType::Api
         | FieldType::Address
+        | FieldType::Bytes
+        | FieldType::Headers
         | FieldType::Host => return None,
     })
 }

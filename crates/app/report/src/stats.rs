@@ -22,7 +22,7 @@ use kafkascope_formats::document::csv;
 use kafkascope_formats::document::json::Json;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::grouping::{Grouped, Grouping};
-use kafkascope_formats::rows::ChangedCells;
+use kafkascope_formats::rows::{ChangedCells, csv_for_terminal};
 use kafkascope_models::analysis::Analysis;
 use kafkascope_models::observation::Needs;
 use kafkascope_models::stats::Intervals;
@@ -197,7 +197,10 @@ impl<'a, 'p> Printer<'a, 'p> {
     fn table(&mut self, mut table: Table, contents: &str, note: Option<String>) -> io::Result<()> {
         match self.format {
             StatsFormat::Json => return Json::Table(&table).write(self.out),
-            StatsFormat::Csv => return self.out.write_all(&csv::write(&table, &mut self.changed)),
+            StatsFormat::Csv => {
+                let rows = csv::write(&table, &mut self.changed);
+                return self.out.write_all(&if self.options.reaches_terminal { csv_for_terminal(&rows) } else { rows });
+            }
             StatsFormat::Text | StatsFormat::Markdown => {}
         }
         if let Some(sorted) = self.query.sort.and_then(|column| table.columns.get_mut(column)) {

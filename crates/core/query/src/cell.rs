@@ -289,6 +289,13 @@ impl<'c> CellRef<'c> {
         Self::Time(time.nanoseconds().div_euclid(1000))
     }
 
+    /// A duration as the tables of `export` have it.
+    #[inline]
+    #[allow(clippy::cast_precision_loss, reason = "it is exact for up to 104 days")]
+    pub fn milliseconds(nanoseconds: i64) -> Self {
+        Self::Float(nanoseconds as f64 / 1e6)
+    }
+
     /// A time in milliseconds. Null if it is -1 or outside of the years 1677 to 2262, which other programs can't read.
     #[inline]
     pub fn timestamp(milliseconds: i64) -> Self {

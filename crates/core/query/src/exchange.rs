@@ -128,7 +128,9 @@ impl<T> Exchange<T> {
 
     /// What the fields of filters ask about it.
     pub fn facts(&self) -> ExchangeFacts {
-        ExchangeFacts { is_unanswered: self.is_unanswered(), is_resent: self.resends.is_some() }
+        let outcome = if self.request.is_some() { self.outcome.name() } else { self.instead_of_request() };
+        let resends = self.resends.map(|resend| resend.request);
+        ExchangeFacts { is_unanswered: self.is_unanswered(), resends, outcome }
     }
 
     /// Whether the client got no response, or gave up waiting for one.

@@ -13,9 +13,9 @@
 //! | a message | the message, and what a response inherits from its request | `matcher`, `inheritance` |
 //! | an exchange | both messages | `exchange::filter` |
 //! | a row | the row, and the parts of its message around it | `rows` |
+//! | a leaf | the leaf, and its whole message | `leaves` |
 
 mod binding;
-mod columns;
 mod comparison;
 mod connections;
 mod contents;
@@ -26,7 +26,7 @@ mod error;
 mod evaluation;
 mod field;
 mod inheritance;
-mod key;
+mod leaves;
 pub mod lookup;
 mod matcher;
 mod meanings;
@@ -48,7 +48,6 @@ mod value;
 mod wireshark;
 mod words;
 
-pub use columns::{ColumnFilter, ColumnName, ColumnValue, Word};
 pub use comparison::Operand;
 pub use connections::ConnectionConditions;
 pub use contents::Contents;
@@ -58,10 +57,13 @@ pub use error::FilterError;
 pub use field::paths::is_known as is_known_path;
 pub use field::wireshark::WIRESHARK_FIELDS;
 pub use field::{
-    BatchValue, Ends, EnvelopeGetter, EnvelopeValue, ExchangeFacts, Extent, FIELDS, Field, FieldInfo, FieldType,
-    Getter, RecordGetter, Source, UNKNOWN, WiresharkField, entity_field, find as find_field, is_header_name,
+    BatchValue, EmptyRow, Ends, EnvelopeGetter, EnvelopeValue, ExchangeFacts, ExchangeGetter, Extent, FIELDS, Field,
+    FieldInfo, FieldType, Getter, JsonPath, ReadCell, RecordGetter, RowData, RowGetter, RowKind, Source, UNKNOWN,
+    Varies, WholeGetter, WholeValue, WiresharkField, entity_field, find as find_field, find_in as find_field_in,
+    find_in_records as find_field_of_records, is_header_name,
 };
 pub use inheritance::{Inherited, Known, OfRequest, RecordSearch};
+pub use leaves::LeafFilter;
 pub use matcher::{Matcher, Verdict};
 pub use omissions::{OmissionCounter, Omissions, Unsearched};
 pub use packets::StreamFacts;
@@ -81,7 +83,6 @@ use kafkascope_protocol::protocol::Catalog;
 
 use self::binding::Binding;
 use self::elements::Counts;
-use self::key::KeyMeaning;
 use self::value::Names;
 use crate::zone::Zone;
 
@@ -92,14 +93,18 @@ pub struct Filter {
     pub text: Box<str>,
     pub expression: Expression,
     pub conditions: Vec<Condition>,
-    /// Only a filter that was parsed for a table can have these.
-    pub on_columns: Option<ColumnFilter>,
+    /// What it selects, which has decided what its names mean.
+    pub rows: RowKind,
+    /// Why it selects no message, if it only suits records. See [`Filter::parse_for_messages_or_records`].
+    refusal: Option<String>,
     /// Conditions on fields in records and payloads.
     in_contents: ConditionSet,
     /// Conditions on names that the messages with records, or their partners, also have outside of them.
     beside_records: ConditionSet,
     /// Conditions on fields that no request has.
     only_in_responses: ConditionSet,
+    /// Conditions on fields that no response has.
+    only_in_requests: ConditionSet,
     /// Conditions on fields that the body of a request may have. Its response may inherit them.
     pub inheritable: ConditionSet,
     /// Conditions on a name that can mean several fields.
@@ -111,15 +116,9 @@ pub struct Filter {
     searched: Vec<String>,
     /// About fields that may not mean what was expected.
     notes: Vec<String>,
-    /// What each comparison of `key` is about.
-    keys: Vec<KeyMeaning>,
-    /// It is the result of [`Filter::for_records`].
-    is_for_records: bool,
     /// Time zone of times of day.
     zone: Zone,
     omissions: Option<Arc<OmissionCounter>>,
-    /// The bare words that `and` joins to the rest. A table may have a column with that name.
-    pub words: Vec<Word>,
 }
 
 /// A comparison of a field with values, such as `api == "Produce"`.
@@ -185,30 +184,35 @@ impl Filter {
         self.expression.evaluate(Conditions { evaluated, met }.only(evaluated))
     }
 
-    /// Parses a filter. Times are in `zone`, unless they have an offset.
+    /// Parses a filter for messages. Times are in `zone`, unless they have an offset.
     pub fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Self, FilterError> {
-        parser::parse(text, Names { catalog, zone }, &[])
+        Self::parse_for(RowKind::Messages, text, catalog, zone)
     }
 
-    /// Like [`Filter::parse`], for the rows of a table with these further columns.
-    pub fn parse_for_table(
-        text: &str,
-        catalog: &Catalog,
-        zone: &Zone,
-        columns: &[ColumnName],
-    ) -> Result<Self, FilterError> {
-        parser::parse(text, Names { catalog, zone }, columns).or_else(|as_column| {
-            // Where they can't be columns, `error` is still a field, and `aborted` is text.
-            let Ok(filter) = Self::parse(text, catalog, zone) else { return Err(as_column) };
-            Ok(filter.with_note(format!("the filter is read as one for messages: {}", as_column.message)))
+    /// Like [`Filter::parse`], for any kind of rows. For batches and records, words are also searched for in what is
+    /// shown of a record.
+    pub fn parse_for(rows: RowKind, text: &str, catalog: &Catalog, zone: &Zone) -> Result<Self, FilterError> {
+        parser::parse(text, Names { catalog, zone }, rows)
+    }
+
+    /// Like [`Filter::parse`], for a caller that may go on to [`Filter::for_records`]. If the text only suits records,
+    /// the result selects no message, and has a [refusal](Filter::refusal).
+    pub fn parse_for_messages_or_records(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Self, FilterError> {
+        Self::parse(text, catalog, zone).or_else(|error| {
+            let Ok(for_records) = Self::parse_for(RowKind::Records, text, catalog, zone) else { return Err(error) };
+            let nothing = Self { expression: Expression::Or(Vec::new()), ..Self::parse("", catalog, zone)? };
+            Ok(Self { text: for_records.text, refusal: Some(error.message), ..nothing })
         })
     }
 
-    /// Adds to [`Filter::note`].
-    #[must_use]
-    pub fn with_note(mut self, note: String) -> Self {
-        self.notes.push(note);
-        self
+    /// Why it can't select messages.
+    pub fn refusal(&self) -> Option<&str> {
+        self.refusal.as_deref()
+    }
+
+    /// What its text means for records.
+    pub fn for_records(&self, catalog: &Catalog) -> Result<Self, FilterError> {
+        Self::parse_for(RowKind::Records, &self.text, catalog, &self.zone)
     }
 
     /// Combines two filters, both of which have to match. They can have at most 64 conditions in total, and `other`
@@ -222,38 +226,16 @@ impl Filter {
         let first = self.conditions.len();
         dev_assert!(first + other.conditions.len() <= ConditionSet::CAPACITY);
         self.conditions.extend(other.conditions);
-        for mut key in other.keys {
-            if let KeyMeaning::ApiOfMessages { number, .. } = &mut key {
-                *number += first;
-            }
-            self.keys.push(key);
-        }
         self.in_contents.insert_all(other.in_contents.after(first));
         self.beside_records.insert_all(other.beside_records.after(first));
         self.only_in_responses.insert_all(other.only_in_responses.after(first));
+        self.only_in_requests.insert_all(other.only_in_requests.after(first));
         self.inheritable.insert_all(other.inheritable.after(first));
         self.ambiguous.insert_all(other.ambiguous.after(first));
         // Their places have moved.
         self.near.clear();
         self.expression =
             Expression::And(vec![self.expression, other.expression.renumbered(&|number| number + first as u8)]);
-        self.binding = Binding::new(&self.expression, &self.conditions);
-        self
-    }
-
-    /// The filter for selecting records instead of messages. Its words are also searched for in what is shown of a
-    /// record, and `key` is the key of a record, unless it selects records as an API key.
-    #[must_use]
-    pub fn for_records(mut self) -> Self {
-        self.is_for_records = true;
-        for key in &self.keys {
-            if let KeyMeaning::ApiOfMessages { number, of_record } = key
-                && let Some(condition) = self.conditions.get_mut(*number)
-            {
-                condition.clone_from(of_record);
-                self.in_contents.insert(*number as u8);
-            }
-        }
         self.binding = Binding::new(&self.expression, &self.conditions);
         self
     }
@@ -275,25 +257,27 @@ impl Filter {
         let mut notes = Vec::new();
         if !self.searched.is_empty() {
             let words: Vec<String> = self.searched.iter().map(|word| quote(word)).collect();
-            let place = if self.is_for_records { " in records and in the summaries of their messages" } else { "" };
+            let place = if self.rows.has_records() { " in records and in the summaries of their messages" } else { "" };
             notes.push(format!("searching for the text {}{place}", words.join(" and ")));
             notes.extend(self.searched.iter().filter_map(|word| near::note_on_word(word)));
-        } else if self.is_for_records && self.searches_text() {
+        } else if self.rows.has_records() && self.searches_text() {
             notes.push("text is searched for in records and in the summaries of their messages".to_owned());
         }
-        if self.is_for_records {
+        if self.rows.has_records() {
             notes.extend(self.note_on_produced_records());
         }
         notes.extend(self.notes.iter().cloned());
         notes.extend(self.note_on_midnight());
-        notes.extend(self.keys.iter().filter_map(|key| key.note(self.is_for_records)));
         notes.dedup();
         notes.into_iter().reduce(|all, note| format!("{all}; {note}"))
     }
 
     /// Whether a condition is about the keys or values of records.
     pub fn looks_into_records(&self) -> bool {
-        self.has(|condition| matches!(&condition.field, Field::Path(path) if record::split_path(path).is_some()))
+        self.has(|condition| match &condition.field {
+            Field::Path(path) => record::split_path(path).is_some(),
+            field => field.extent() == Extent::Row(RowKind::Records),
+        })
     }
 
     /// Whether it asks for a topic by a name that may be that of an id.
@@ -325,7 +309,10 @@ impl Filter {
     /// If it asks for faults: how to decode records, so that the lines of the selected messages have all of theirs.
     pub(crate) fn record_check<'p>(&self, decoding: DecodeOptions<'p>) -> Option<DecodeOptions<'p>> {
         // Keys and values don't make a message malformed, so no registry needs to be asked.
-        self.has(|condition| condition.field == Field::Fault).then_some(DecodeOptions { decoders: None, ..decoding })
+        let is_on_faults = |field: &Field| {
+            matches!(field.getter(), Getter::Faults | Getter::Whole(WholeGetter { value: WholeValue::Faults, .. }))
+        };
+        self.has(|condition| is_on_faults(&condition.field)).then_some(DecodeOptions { decoders: None, ..decoding })
     }
 
     /// Whether the filter only selects clients: it matches all of their messages or none.
@@ -363,12 +350,15 @@ impl Filter {
 
     /// Whether its text may have a secret: it looks for bytes anywhere in a frame, or in a field that can hold one.
     pub fn may_search_for_secret(&self, catalog: &Catalog) -> bool {
-        self.has(|condition| match &condition.field {
-            Field::Wireshark(field) => field.is_whole_message(),
-            Field::Path(path) => field::paths::may_hold_secret(path, catalog),
-            Field::Header(name) => catalog.is_sensitive(name.as_bytes()),
-            _ => false,
-        })
+        // The conditions of a filter that only suits records aren't known here.
+        self.refusal.is_some()
+            || self.has(|condition| match &condition.field {
+                Field::Hex | Field::Body | Field::RequestBody | Field::ResponseBody => true,
+                Field::Wireshark(field) => field.is_whole_message(),
+                Field::Path(path) => field::paths::may_hold_secret(path, catalog),
+                Field::Header(name) => catalog.is_sensitive(name.as_bytes()),
+                _ => false,
+            })
     }
 
     /// Whether the user decides about forwarded messages, which counts otherwise leave out.
@@ -388,6 +378,25 @@ impl Filter {
     /// The conditions whose fields come from a source.
     pub fn conditions_from(&self, source: Source) -> ConditionSet {
         self.select(|condition| condition.field.source() == source)
+    }
+
+    /// The conditions on the fields that only this kind of rows has.
+    pub fn conditions_on_rows(&self, rows: RowKind) -> ConditionSet {
+        self.select(|condition| condition.field.extent() == Extent::Row(rows))
+    }
+
+    /// Those of some such conditions that a row meets.
+    fn met_by_row(&self, conditions: ConditionSet, row: &RowData<'_, '_>) -> ConditionSet {
+        let mut met = ConditionSet::EMPTY;
+        for number in conditions.numbers() {
+            if let Some(condition) = self.conditions.get(usize::from(number))
+                && let Getter::Row(getter) = condition.field.getter()
+                && condition.accepts_cell(&(getter.get)(row))
+            {
+                met.insert(number);
+            }
+        }
+        met
     }
 
     /// Some of its conditions.

@@ -72,8 +72,12 @@ impl Zone {
 
     /// The local time of day, in nanoseconds since midnight.
     pub(crate) fn time_of_day(&self, time: Time) -> i64 {
-        let offset = self.zone.as_ref().map_or(0, |zone| offset(zone, time));
-        time.after(i64::from(offset) * Time::SECOND).nanoseconds().rem_euclid(86_400 * Time::SECOND)
+        time.after(self.offset_at(time)).nanoseconds().rem_euclid(86_400 * Time::SECOND)
+    }
+
+    /// How many nanoseconds local clocks are ahead of UTC.
+    pub(crate) fn offset_at(&self, time: Time) -> i64 {
+        i64::from(self.zone.as_ref().map_or(0, |zone| offset(zone, time))) * Time::SECOND
     }
 
     /// When local clocks show `since_midnight` nanoseconds after the midnight before `day`.
@@ -121,8 +125,12 @@ impl FromStr for Zone {
     }
 }
 
-/// Parses an offset: `+02:00`, `+0200` or `+02`, up to 23:59.
 fn fixed(text: &str) -> Option<TimeZone> {
+    Offset::from_seconds(offset_seconds(text)?).ok().map(TimeZone::fixed)
+}
+
+/// Parses an offset: `+02:00`, `+0200` or `+02`, up to 23:59.
+pub(crate) fn offset_seconds(text: &str) -> Option<i32> {
     let (sign, digits) = text.split_at_checked(1)?;
     let digits = digits.replacen(':', "", usize::from(digits.as_bytes().get(2) == Some(&b':')));
     if !matches!(digits.len(), 2 | 4) || !digits.bytes().all(|digit| digit.is_ascii_digit()) {
@@ -135,5 +143,5 @@ fn fixed(text: &str) -> Option<TimeZone> {
         return None;
     }
     let seconds = (hours * 60 + minutes) * 60;
-    Offset::from_seconds(if sign == "-" { -seconds } else { seconds }).ok().map(TimeZone::fixed)
+    Some(if sign == "-" { -seconds } else { seconds })
 }

@@ -1,7 +1,8 @@
 //! Keeps text from the wire text: one escaper for each output format. That of JSON is in
 //! [`kafkascope_render::json`].
 //!
-//! In all formats, control and invisible characters are spelled out as in JSON: `\n`, `\u001b`.
+//! In all formats, control and invisible characters are spelled out as in JSON: `\n`, `\u001b`. Only CSV keeps line
+//! breaks.
 
 use std::borrow::Cow;
 use std::fmt::Write;
@@ -17,11 +18,14 @@ mod tests;
 /// Appends a field of comma-separated values (RFC 4180). Empty text is quoted, to tell it from null. Returns whether a
 /// reader gets another text than this one.
 pub(crate) fn csv(out: &mut Vec<u8>, text: &str) -> bool {
-    let visible = visible(text);
+    let is_one_plain_line = is_printable_ascii(text);
+    let visible = if is_one_plain_line { text.into() } else { spelled_out(text, is_unsafe_in_csv) };
     let field = without_formula(&visible);
     let is_changed = field.len() != text.len();
     // Spreadsheets in many locales separate fields with semicolons.
-    if !is_changed && !text.is_empty() && memchr::memchr3(b'"', b',', b';', text.as_bytes()).is_none() {
+    let has_separator = memchr::memchr3(b'"', b',', b';', text.as_bytes()).is_some()
+        || !is_one_plain_line && text.contains(['\n', '\r']);
+    if !is_changed && !text.is_empty() && !has_separator {
         out.extend_from_slice(text.as_bytes());
     } else {
         out.push(b'"');
@@ -33,7 +37,11 @@ pub(crate) fn csv(out: &mut Vec<u8>, text: &str) -> bool {
 
 /// Whether a text can't be the cell of a spreadsheet as it is, because it has control characters or is a formula.
 pub(crate) fn is_changed_in_cell(text: &str) -> bool {
-    without_formula(&visible(text)).len() != text.len()
+    without_formula(&spelled_out(text, is_unsafe_in_csv)).len() != text.len()
+}
+
+fn is_unsafe_in_csv(character: char) -> bool {
+    is_unsafe(character) && !matches!(character, '\n' | '\r')
 }
 
 /// Escapes a cell of tab-separated text that is pasted into a spreadsheet.
@@ -136,20 +144,25 @@ pub fn uri(path: &Path) -> String {
 
 /// Spells out control and invisible characters.
 pub fn visible(text: &str) -> Cow<'_, str> {
-    if is_printable_ascii(text) || !text.contains(is_unsafe) {
+    spelled_out(text, is_unsafe)
+}
+
+/// Spells out some of the characters that aren't printable ASCII.
+fn spelled_out(text: &str, is_escaped: fn(char) -> bool) -> Cow<'_, str> {
+    if is_printable_ascii(text) || !text.contains(is_escaped) {
         return text.into();
     }
     let mut out = String::with_capacity(text.len());
     for character in text.chars() {
         match character {
+            _ if !is_escaped(character) => out.push(character),
             '\n' | '\r' | '\t' => out.extend(character.escape_default()),
-            _ if is_unsafe(character) => {
+            _ => {
                 for unit in character.encode_utf16(&mut [0; 2]) {
                     // Writing to a string can't fail.
                     let _ = write!(out, "\\u{unit:04x}");
                 }
             }
-            _ => out.push(character),
         }
     }
     out.into()

@@ -68,7 +68,7 @@ pub fn write_table<'p>(
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
-    let table = ExchangeTable::new(layout.for_input(&input), input.jobs())?;
+    let table = ExchangeTable::new(Arc::new(layout), input.jobs(), options)?;
     write(input, Destination::Table(Box::new(table)), options, out)
 }
 
@@ -94,7 +94,6 @@ fn write<'p>(
     summary.limits.extend(report.exchanges.exchanges.limit());
     if let Destination::Table(table) = &report.destination {
         summary.changed_cells = table.writer.note_on_changes();
-        summary.column_words = table.layout.notes_on_words();
     }
     summary.no_match = matcher.as_ref().and_then(Matcher::explain_no_match).filter(|_| summary.messages.messages > 0);
     Ok(summary)
@@ -114,16 +113,6 @@ enum Destination {
     Lines(Box<Writer>),
     Table(Box<ExchangeTable>),
     Json(Shape),
-}
-
-impl Destination {
-    /// Whether an exchange meets the conditions on the columns of a table.
-    fn selects(&self, exchange: &Exchange<Summarized>) -> bool {
-        match self {
-            Self::Table(table) => table.selects(exchange),
-            Self::Lines(_) | Self::Json(_) => true,
-        }
-    }
 }
 
 /// Workers summarize messages, which are paired when they are merged.
@@ -153,9 +142,7 @@ impl ExchangeReport<'_, '_> {
             let matches = match (&self.filter, &item) {
                 (_, Listed::Comment(_)) if !self.numbers.selects_all() => false,
                 (None, _) => true,
-                (Some((matcher, filter)), Listed::Exchange(exchange))
-                    if self.left > 0 && filter.matches(exchange) && self.destination.selects(exchange) =>
-                {
+                (Some((matcher, filter)), Listed::Exchange(exchange)) if self.left > 0 && filter.matches(exchange) => {
                     matcher.note_match();
                     true
                 }

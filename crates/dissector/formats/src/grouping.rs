@@ -5,6 +5,7 @@
 //! same values for each message, without counting them. [`fold`] groups the exchanges that repeat.
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
 
+mod by_exchange;
 mod cells;
 mod columns;
 mod dimension;
@@ -25,9 +26,11 @@ use kafkascope_pipeline::{Report, Unit};
 use kafkascope_protocol::dissect::{ClusterKey, DecodeOptions, TopicNames};
 use kafkascope_query::filter::{Filter, RowBits};
 
+use self::by_exchange::ByExchange;
+pub(crate) use self::cells::escape_cell;
 pub use self::columns::{FieldColumns, FieldReader};
 pub use self::dimension::Grouping;
-use self::dimension::Level;
+use self::dimension::Origin;
 pub use self::inheritance::Giver;
 pub(crate) use self::inheritance::{Heir, Inheritance};
 pub(crate) use self::key::hex;
@@ -44,6 +47,7 @@ pub struct Grouped<'g, 'p> {
     needs_history: bool,
     counts_forwarded: bool,
     table: Table<'g>,
+    by_exchange: Option<ByExchange<'g>>,
     /// The names at the end of the capture.
     topics: TopicNames,
 }
@@ -59,8 +63,9 @@ pub struct Subject<'a> {
 impl<'g, 'p> Grouped<'g, 'p> {
     pub fn new(grouping: &'g Grouping, decoding: DecodeOptions<'p>, filter: Option<&Filter>) -> Self {
         // Only its response has the offset and the error of a produced record.
-        let needs_history =
-            grouping.level == Level::Records || filter.is_some_and(|filter| RowBits::new(filter).needs_offsets());
+        let needs_history = grouping.counts_records()
+            || grouping.has_origin(Origin::Row)
+            || filter.is_some_and(|filter| RowBits::new(filter).needs_offsets());
         let counts_forwarded =
             grouping.has(|dimension| dimension.field.tells_legs_apart()) || filter.is_some_and(Filter::names_legs);
         Self {
@@ -69,6 +74,7 @@ impl<'g, 'p> Grouped<'g, 'p> {
             needs_history,
             counts_forwarded,
             table: Table::new(grouping),
+            by_exchange: grouping.has_origin(Origin::Exchange).then(|| ByExchange::new(grouping)),
             topics: TopicNames::default(),
         }
     }
@@ -107,7 +113,7 @@ impl<'g, 'p> Grouped<'g, 'p> {
 
     /// What there was too much of to keep track.
     pub fn limits(&self) -> impl Iterator<Item = &'static str> {
-        self.table.limits()
+        self.table.limits().chain(self.by_exchange.as_ref().and_then(ByExchange::limit))
     }
 }
 
@@ -123,7 +129,10 @@ impl<'g, 'p> Report<'p> for Grouped<'g, 'p> {
     }
 
     fn merge(&mut self, part: &mut GroupingPart) -> io::Result<()> {
-        part.drain(|item, key| self.table.add(item, key));
+        match &mut self.by_exchange {
+            Some(by_exchange) => by_exchange.add(part, &mut self.table),
+            None => part.drain(|item, key| self.table.add(item, key)),
+        }
         Ok(())
     }
 
@@ -132,6 +141,9 @@ impl<'g, 'p> Report<'p> for Grouped<'g, 'p> {
     }
 
     fn finish(&mut self) -> io::Result<()> {
+        if let Some(by_exchange) = &mut self.by_exchange {
+            by_exchange.finish(&mut self.table);
+        }
         if self.table.has_topics() {
             self.table.settle_topics(&self.topics);
         }

@@ -1,13 +1,14 @@
 //! One line per record: who produced or fetched it, and where it is in the log.
 
 mod cells;
+mod fields;
 
 use std::fmt::Write as _;
 use std::io::{self, Write};
 use std::sync::Arc;
 
 use clap::ValueEnum;
-use kafkascope_base::text::escaped;
+use kafkascope_base::text::{escaped, sanitize};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_base::width::start;
@@ -25,6 +26,7 @@ use kafkascope_traffic::conversation::Message;
 pub use self::cells::RecordCells;
 use super::aligned::{Aligner, Column, NOTES};
 use super::format::FormatOptions;
+use super::list::fields::column_kind;
 use super::tables::{LineWriter, NO_RECORD, RowReader, Table, TableFormat, TableLayout};
 use super::time_format::{TimeFormat, with_milliseconds};
 use crate::rows::ChangedCells;
@@ -40,14 +42,16 @@ pub enum RecordsFormat {
     Value,
 }
 
-/// Writes the records that the filter selects.
+/// Writes the records that the filter selects. `chosen` has the columns of `--fields`.
 pub fn write<'p>(
     mut input: Input<'_, 'p>,
     format: RecordsFormat,
+    chosen: Option<TableLayout>,
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
-    let layout = TableLayout::new(Table::Records, TableFormat::Ndjson);
+    let has_fields = chosen.is_some() && format == RecordsFormat::Text;
+    let layout = Arc::new(chosen.unwrap_or_else(|| TableLayout::new(Table::Records, TableFormat::Ndjson)));
     let count = input.take_count();
     let without_records = if input.is_filtered() {
         NO_RECORD
@@ -57,12 +61,32 @@ pub fn write<'p>(
         "no message has records"
     };
     let shows_forwarded = input.has_numbers() || input.filter().is_some_and(|matcher| matcher.filter().names_legs());
-    let layout = layout.for_input(&input);
-    let aligner = (format == RecordsFormat::Text).then(|| Aligner::new(columns(options.verbose), options));
-    let mut report =
-        RecordsReport { format, options, shows_forwarded, layout, aligner, start: Time::default(), left: count, out };
+    let aligner = match format {
+        RecordsFormat::Text if !has_fields => Some(Aligner::new(columns(options.verbose), options)),
+        RecordsFormat::Text if options.width.is_some() => Some(field_aligner(&layout, options)),
+        _ => None,
+    };
+    let mut report = RecordsReport {
+        format,
+        needs_heading: has_fields && aligner.is_some(),
+        has_fields,
+        options,
+        shows_forwarded,
+        layout,
+        aligner,
+        start: Time::default(),
+        left: count,
+        changed: 0,
+        out,
+    };
     let mut summary = pipeline::run(input, &mut report)?;
-    summary.column_words = report.layout.notes_on_words();
+    if report.changed > 0 {
+        let records = units::counted(report.changed, "record", "records");
+        summary.changed_cells = Some(format!(
+            "wrote backslash escapes in {records}, whose values aren't text of one line; `kafkascope export --records` \
+             has the exact values"
+        ));
+    }
     if report.left == count && summary.messages.messages > 0 {
         let has_left_out_copies = summary.forwarded > 0 && !shows_forwarded;
         let hint =
@@ -73,11 +97,19 @@ pub fn write<'p>(
     Ok(summary)
 }
 
+fn field_aligner(layout: &TableLayout, options: &FormatOptions<'_>) -> Aligner {
+    Aligner::new(layout.headings().map(|(name, _)| (column_kind(name), 0)).collect(), options)
+}
+
 /// Why there are no records to show in a capture that `encode` has made from a request log.
 pub const NOT_LOGGED: &str = "the capture was made from a request log, which leaves out the records";
 
 struct RecordsReport<'o, 'p> {
     format: RecordsFormat,
+    /// The text has the columns of the layout.
+    has_fields: bool,
+    /// A terminal hasn't got their names yet.
+    needs_heading: bool,
     options: &'o FormatOptions<'p>,
     /// The user has asked for the copies that a proxy has forwarded. Otherwise they are left out, as in `stats`.
     shows_forwarded: bool,
@@ -88,6 +120,8 @@ struct RecordsReport<'o, 'p> {
     start: Time,
     /// Records still to write.
     left: u64,
+    /// Written records with a value that had to be changed.
+    changed: u64,
     out: &'o mut dyn Write,
 }
 
@@ -103,21 +137,31 @@ impl<'o, 'p> Report<'p> for RecordsReport<'o, 'p> {
     }
 
     fn renderer(&self) -> Self::Renderer {
-        let Self { format, options, shows_forwarded, start, .. } = *self;
-        let table = RowReader::new(Arc::clone(&self.layout), options.decoding);
-        RecordsRenderer { format, options, shows_forwarded, start, json: LineWriter::new(&self.layout), table }
+        let Self { format, has_fields, options, shows_forwarded, start, .. } = *self;
+        let table = RowReader::with_clock(Arc::clone(&self.layout), options.decoding, (start, &options.zone));
+        let json = LineWriter::new(&self.layout);
+        RecordsRenderer { format, has_fields, options, shows_forwarded, start, json, table }
     }
 
     fn merge(&mut self, part: &mut Lines) -> io::Result<()> {
         let count = part.ends.len().min(usize::try_from(self.left).unwrap_or(usize::MAX));
         let end = count.checked_sub(1).and_then(|last| part.ends.get(last)).copied().unwrap_or(0);
         let text = part.text.get(..end).unwrap_or_default();
+        if let Some(aligner) = &mut self.aligner
+            && count > 0
+            && std::mem::take(&mut self.needs_heading)
+        {
+            aligner.is_bold = self.options.color;
+            let names: Vec<_> = self.layout.headings().map(|(name, _)| sanitize(name)).collect();
+            aligner.write(&(names.join("\t") + "\n"), self.out)?;
+        }
         match &mut self.aligner {
             Some(aligner) => aligner.write(simdutf8::basic::from_utf8(text).map_err(io::Error::other)?, self.out)?,
             None => self.out.write_all(text)?,
         }
         self.left -= count as u64;
         part.tallies.drain(..).filter(|(record, _)| *record < count).for_each(|(_, tally)| tally.add());
+        self.changed += part.changed.drain(..).filter(|record| *record < count).count() as u64;
         part.text.clear();
         part.ends.clear();
         Ok(())
@@ -151,6 +195,17 @@ struct Lines {
     ends: Vec<usize>,
     /// The problems of each record. They only count if `--count` doesn't leave it out.
     tallies: Vec<(usize, Tally)>,
+    /// The records with a value that had to be changed.
+    changed: Vec<usize>,
+}
+
+impl Lines {
+    #[inline]
+    fn end_record(&mut self, tallies: &[&Tally]) {
+        self.tallies.extend(tallies.iter().map(|tally| (self.ends.len(), Tally::clone(tally))));
+        self.text.push(b'\n');
+        self.ends.push(self.text.len());
+    }
 }
 
 impl Part for Lines {
@@ -161,6 +216,7 @@ impl Part for Lines {
 
 struct RecordsRenderer<'o, 'p> {
     format: RecordsFormat,
+    has_fields: bool,
     options: &'o FormatOptions<'p>,
     shows_forwarded: bool,
     start: Time,
@@ -181,11 +237,18 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
         if message.is_forwarded() && !self.shows_forwarded {
             return FaultSummary::default();
         }
+        if self.has_fields {
+            return self.table.read(message, rows, &mut |row| {
+                if fields::write(&mut part.text, row, self.options.reaches_terminal) {
+                    part.changed.push(part.ends.len());
+                }
+                part.end_record(row.tallies);
+                flush(part);
+            });
+        }
         let mut add = |tallies: &[&Tally], write: &mut dyn FnMut(&mut Vec<u8>)| {
-            part.tallies.extend(tallies.iter().map(|tally| (part.ends.len(), Tally::clone(tally))));
             write(&mut part.text);
-            part.text.push(b'\n');
-            part.ends.push(part.text.len());
+            part.end_record(tallies);
             flush(part);
         };
         if self.format == RecordsFormat::Ndjson {
@@ -219,9 +282,6 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
                 _ => {}
             }
         };
-        if self.table.has_conditions() {
-            return self.table.read(message, rows, &mut |row| write(row.found()));
-        }
         records::read(message, (self.options.decoding, Decoding::Wanted), (rows.filter, rows.history), &mut write)
     }
 }

@@ -7,7 +7,7 @@ use kafkascope_render::json::{base64, close_bracket, float, integer, string};
 
 use crate::escape;
 
-/// How many cells of each column CSV has changed, so that a row stays one line and a formula stays text.
+/// How many cells of each column CSV has changed, so that it has no control characters and a formula stays text.
 #[derive(Debug, Default)]
 pub struct ChangedCells {
     by_column: Vec<u64>,
@@ -49,7 +49,7 @@ pub(crate) fn csv_header<'n>(out: &mut Vec<u8>, names: impl Iterator<Item = &'n 
 
 /// Appends a row as comma-separated values (RFC 4180).
 ///
-/// Control characters are escaped, so that a row is always one line. Text that a spreadsheet would run as a formula
+/// Control characters other than line breaks are escaped. Text that a spreadsheet would run as a formula
 /// gets an apostrophe in front. Both are counted in `changed`.
 pub fn csv<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = CellRef<'c>>, changed: &mut ChangedCells) {
     for (number, cell) in cells.enumerate() {
@@ -61,6 +61,20 @@ pub fn csv<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = CellRef<'c>>, chan
         }
     }
     out.push(b'\n');
+}
+
+/// Whole rows of CSV with the line breaks in their cells escaped, so that no text from a capture can pose as a row.
+pub fn csv_for_terminal(rows: &[u8]) -> Vec<u8> {
+    let mut escaped = Vec::with_capacity(rows.len());
+    let mut is_quoted = false;
+    for &byte in rows {
+        is_quoted ^= byte == b'"';
+        match byte {
+            b'\n' | b'\r' if is_quoted => escaped.extend(byte.escape_ascii()),
+            _ => escaped.push(byte),
+        }
+    }
+    escaped
 }
 
 /// Appends a cell, and returns whether it had to be changed.
@@ -188,7 +202,8 @@ mod tests {
             ("", "\"\"\n"),
             ("a,b", "\"a,b\"\n"),
             ("say \"hi\"", "\"say \"\"hi\"\"\"\n"),
-            ("a\nb\x1b[31m", "\"a\\nb\\u001b[31m\"\n"),
+            ("a\r\nb", "\"a\r\nb\"\n"),
+            ("a\nb\x1b[31m", "\"a\nb\\u001b[31m\"\n"),
             ("=HYPERLINK(\"http://evil\")", "\"'=HYPERLINK(\"\"http://evil\"\")\"\n"),
             ("-1", "-1\n"),
             ("-1+1", "\"'-1+1\"\n"),
@@ -200,10 +215,16 @@ mod tests {
     }
 
     #[test]
+    fn a_terminal_gets_one_line_for_each_row() {
+        assert_eq!(csv_for_terminal(b"1,\"a\"\"\r\nb\"\n2,c\n"), b"1,\"a\"\"\\r\\nb\"\n2,c\n");
+    }
+
+    #[test]
     fn counts_the_cells_that_a_reader_gets_differently() {
         let names = ["a".into(), "=b".into()];
         let cells = [
-            (CellRef::text(Some("a\nb")), true),
+            (CellRef::text(Some("a\tb")), true),
+            (CellRef::text(Some("a\nb")), false),
             (CellRef::text(Some(r#"a\nb, "c""#)), false),
             (CellRef::text(Some("+49")), true),
             (CellRef::text(Some("'+49")), false),

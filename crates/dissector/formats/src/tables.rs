@@ -5,9 +5,7 @@
 mod added;
 mod binary;
 mod column;
-mod conditions;
 mod json_column;
-mod json_path;
 mod layout;
 mod lines;
 mod message;
@@ -21,14 +19,14 @@ mod stored;
 use std::io::{self, Write};
 use std::num::NonZeroUsize;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use clap::ValueEnum;
 use kafkascope_base::time::Time;
 pub(crate) use kafkascope_document::CellRef;
 use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Summary, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
-use kafkascope_query::filter::Matcher;
+use kafkascope_query::filter::{Matcher, RowKind};
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::Message;
 
@@ -38,7 +36,7 @@ pub(crate) use self::column::Source;
 pub use self::layout::{Precedence, TableLayout};
 pub(crate) use self::lines::LineWriter;
 pub(crate) use self::reader::RowReader;
-use self::row::Row;
+pub(crate) use self::row::Row;
 pub use self::schema::Table;
 pub(crate) use self::stored::{StoredCell, StoredRow};
 use super::format::FormatOptions;
@@ -77,17 +75,24 @@ pub fn write<'p>(
 
 /// Like [`write()`], but only messages with these ascending numbers have rows. The others add to their history.
 pub fn write_only<'p>(
-    input: Input<'_, 'p>,
+    mut input: Input<'_, 'p>,
     layout: TableLayout,
     numbers: Option<&[u64]>,
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
     let only = numbers.map(|numbers| Only { numbers, is_done: AtomicBool::new(false) });
-    let layout = layout.for_input(&input);
-    let writer = TableWriter::new(Arc::clone(&layout), input.jobs())?;
-    let explains = input.is_filtered() && layout.table.has_records();
+    let layout = Arc::new(layout);
+    let writer = TableWriter::new(Arc::clone(&layout), input.jobs(), options)?;
+    let is_filtered = input.is_filtered();
+    let selects_leaves =
+        input.filter().is_some_and(|matcher| !matcher.filter().conditions_on_rows(RowKind::Fields).is_empty());
     let is_counted = input.is_counted();
+    let rows_left = (is_counted && layout.table.has_records()).then(|| AtomicU64::new(input.take_count()));
+    if rows_left.is_some() {
+        // No row after the last one may be written into a column of Parquet, or count for a note.
+        input.use_one_thread();
+    }
     let mut report = TableReport {
         inheritance: Inheritance::new(layout.inherited()),
         layout,
@@ -96,6 +101,7 @@ pub fn write_only<'p>(
         start: Time::default(),
         zone: &options.zone,
         only: only.as_ref(),
+        rows_left: rows_left.as_ref(),
         writer,
         has_rows: false,
         binary: BinaryCounts::default(),
@@ -105,14 +111,12 @@ pub fn write_only<'p>(
     summary.limits.extend(report.inheritance.limit());
     summary.empty_fields = report.binary.note(&report.layout);
     summary.changed_cells = report.writer.note_on_changes();
-    summary.column_words = report.layout.notes_on_words();
-    let has_conditions = report.layout.conditions.as_ref().is_some_and(conditions::RowConditions::selects_rows);
     let is_empty = !report.has_rows && summary.messages.messages > 0;
-    if is_counted && summary.stopped_early && (has_conditions || is_empty) {
+    if is_counted && summary.stopped_early && selects_leaves {
         summary.uncounted_rows = Some("--count counts messages, also those without a matching row".to_owned());
-    } else if is_empty && explains {
+    } else if is_empty && is_filtered && report.layout.table.has_records() {
         summary.no_match = Some(NO_RECORD.to_owned());
-    } else if is_empty && has_conditions {
+    } else if is_empty && selects_leaves {
         summary.no_match = Some("no row matches the filter".to_owned());
     }
     Ok(summary)
@@ -127,6 +131,8 @@ struct Only<'n> {
 
 struct TableReport<'o, 'p> {
     only: Option<&'o Only<'o>>,
+    /// Set if `--count` limits the rows.
+    rows_left: Option<&'o AtomicU64>,
     out: &'o mut dyn Write,
     layout: Arc<TableLayout>,
     decoding: DecodeOptions<'p>,
@@ -141,14 +147,13 @@ struct TableReport<'o, 'p> {
 }
 
 impl TableReport<'_, '_> {
-    /// Gives the rows that have waited for it the values of earlier messages, and adds those that meet the conditions.
+    /// Gives the rows that have waited for it the values of earlier messages, and adds those that are listed.
     fn complete(&mut self, part: &mut Rows) {
         part.incomplete_size = 0;
         for (heir, mut row) in std::mem::take(&mut part.incomplete) {
             let is_kept = |value: &&AddedValue| !value.is_null() && value.size() <= Inheritance::<AddedValue>::MAX_SIZE;
             let inherited = self.inheritance.pass(heir, |column| row.added.get(column).filter(is_kept).cloned());
-            let in_condition = |position: usize| row.get(self.layout.columns.len() + position).into_plain();
-            if !heir.is_listed || self.layout.conditions.as_ref().is_some_and(|wanted| !wanted.accept(in_condition)) {
+            if !heir.is_listed {
                 continue;
             }
             for (column, value) in row.added.iter_mut().enumerate().filter(|(_, value)| value.is_null()) {
@@ -181,8 +186,8 @@ impl<'o, 'p> Report<'p> for TableReport<'o, 'p> {
             layout: Arc::clone(&self.layout),
             lines: LineWriter::new(&self.layout),
             reader: reader.with_record_check(self.record_check),
-            is_completed_later: self.inheritance.is_needed()
-                || self.layout.table == Table::Messages && self.layout.conditions.is_some(),
+            is_completed_later: self.inheritance.is_needed(),
+            rows_left: self.rows_left,
             only: self.only,
         }
     }
@@ -200,6 +205,7 @@ impl<'o, 'p> Report<'p> for TableReport<'o, 'p> {
 
     fn is_done(&self) -> bool {
         self.only.is_some_and(|only| only.is_done.load(Ordering::Relaxed))
+            || self.rows_left.is_some_and(|left| left.load(Ordering::Relaxed) == 0)
     }
 
     fn finish(&mut self) -> io::Result<()> {
@@ -209,6 +215,7 @@ impl<'o, 'p> Report<'p> for TableReport<'o, 'p> {
 
 struct TableRenderer<'o, 'p> {
     only: Option<&'o Only<'o>>,
+    rows_left: Option<&'o AtomicU64>,
     layout: Arc<TableLayout>,
     lines: LineWriter,
     reader: RowReader<'p>,
@@ -236,8 +243,12 @@ impl<'p> Renderer<'p> for TableRenderer<'_, 'p> {
             return part.add_incomplete(&mut self.reader, message, rows.is_match);
         }
         self.reader.read(message, rows, &mut |row| {
+            if let Some(left) = self.rows_left {
+                let Some(after_this) = left.load(Ordering::Relaxed).checked_sub(1) else { return };
+                left.store(after_this, Ordering::Relaxed);
+            }
             row.tallies.iter().for_each(|tally| tally.add());
-            part.binary.count(row.record);
+            part.binary.count(row.record());
             part.add_row(&self.layout, &mut self.lines, row);
             flush(part);
         })
@@ -332,6 +343,7 @@ impl Part for Rows {
 pub(crate) struct TableWriter {
     layout: Arc<TableLayout>,
     has_header: bool,
+    escapes_line_breaks: bool,
     changed: ChangedCells,
     #[cfg(feature = "parquet")]
     parquet: Option<parquet::ParquetWriter>,
@@ -339,7 +351,7 @@ pub(crate) struct TableWriter {
 
 impl TableWriter {
     #[cfg_attr(not(feature = "parquet"), allow(unused_variables, reason = "only Parquet needs threads"))]
-    pub(crate) fn new(layout: Arc<TableLayout>, jobs: NonZeroUsize) -> io::Result<Self> {
+    pub(crate) fn new(layout: Arc<TableLayout>, jobs: NonZeroUsize, options: &FormatOptions<'_>) -> io::Result<Self> {
         Ok(Self {
             #[cfg(feature = "parquet")]
             parquet: match layout.format {
@@ -349,6 +361,7 @@ impl TableWriter {
                 _ => None,
             },
             has_header: layout.format != TableFormat::Csv,
+            escapes_line_breaks: layout.format == TableFormat::Csv && options.reaches_terminal,
             changed: ChangedCells::default(),
             layout,
         })
@@ -363,6 +376,9 @@ impl TableWriter {
         #[cfg(feature = "parquet")]
         if let Some(parquet) = &mut self.parquet {
             parquet.add(&mut rows.columns, out)?;
+        }
+        if self.escapes_line_breaks {
+            rows.text = rows::csv_for_terminal(&rows.text);
         }
         out.write_all(&rows.text)?;
         rows.text.clear();

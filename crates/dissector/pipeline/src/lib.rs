@@ -36,7 +36,7 @@ pub use feed::{Feed, run_fed};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_query::filter::{Matcher, OmissionCounter, Omissions, RowFilter};
+use kafkascope_query::filter::{LeafFilter, Matcher, OmissionCounter, Omissions, RowFilter};
 use kafkascope_query::history::{History, NewBatchOutcomes};
 use kafkascope_traffic::capture::{Captures, Damage, Notice, PacketCounters, PayloadCounters};
 pub use kafkascope_traffic::conversation::UNKNOWN_PROTOCOL;
@@ -149,7 +149,7 @@ pub enum Unit {
     Messages,
     /// It gets these and all requests, because messages inherit values from requests that aren't selected.
     MessagesAndRequests,
-    /// It gets the messages in which records may match, with their history.
+    /// It gets the messages in which records may match, with their history. Its filter has to be one for records or batches.
     Records,
     /// It gets all messages, because its models also learn from those that don't match. They have their history if
     /// `needs_history`. Its rows are topics and partitions, unless it `counts_records`.
@@ -165,6 +165,8 @@ pub struct Rows<'r> {
     pub is_match: bool,
     pub filter: RowFilter<'r>,
     pub history: Option<&'r History>,
+    /// Set if the filter has conditions on the rows of the table of fields.
+    pub leaves: Option<&'r LeafFilter<'r>>,
 }
 
 impl Rows<'_> {
@@ -247,6 +249,14 @@ impl<'p> Input<'_, 'p> {
     /// Removes the limit on the number of messages, for reports that count something else.
     pub fn take_count(&mut self) -> u64 {
         if let Self::Captures(input) = self { input.selection.take_count() } else { u64::MAX }
+    }
+
+    /// Renders all messages in order on one thread, for renderers that count their rows.
+    pub fn use_one_thread(&mut self) {
+        match self {
+            Self::Captures(input) => input.jobs = NonZeroUsize::MIN,
+            Self::Messages(input) => input.jobs = NonZeroUsize::MIN,
+        }
     }
 
     /// Removes the selection by numbers, for reports that apply it to exchanges.
@@ -380,8 +390,6 @@ pub struct Summary {
     pub topics: TopicNames,
     /// What the filter has judged without a name that it asks for.
     pub missed: Missed,
-    /// Names the words of the filter that were searched for, although a column would have selected other rows.
-    pub column_words: Vec<String>,
     /// Names the chosen fields that had no values, or lacked some of them.
     pub empty_fields: Option<String>,
     /// Says how many cells a table had to change, and where their exact values are.

@@ -64,7 +64,6 @@ pub(super) fn run<'p, R: Report<'p>>(
     read: Box<Source<'_, 'p>>,
 ) -> io::Result<Summary> {
     let (pool, unit) = (&PoolOf::<'p, R>::new(jobs, Feeder::Busy), report.unit());
-    let filter = if unit == Unit::Records { filter.map(Matcher::for_records) } else { filter };
     let bits = match (&filter, unit) {
         (None, _) | (_, Unit::Messages | Unit::MessagesAndRequests) => RowBits::default(),
         (Some(matcher), Unit::Records | Unit::Partitions { counts_records: true, .. }) => {
@@ -152,7 +151,15 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
                 }
                 let is_match = verdict.is_match;
                 match self.unit {
-                    Unit::Messages if is_match => self.renderer.message(message, Rows::of_match(), part, flush),
+                    Unit::Messages if is_match => {
+                        let leaves = filter.for_leaves(message, known);
+                        self.renderer.message(
+                            message,
+                            Rows { leaves: leaves.as_ref(), ..Rows::of_match() },
+                            part,
+                            flush,
+                        )
+                    }
                     Unit::Messages => FaultSummary::default(),
                     _ => self.renderer.message(message, Rows { is_match, history, ..Rows::default() }, part, flush),
                 }
@@ -170,8 +177,8 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
                 let in_rows = Cell::new(None);
                 let filter = RowFilter::new(filter.filter(), bits, message, conditions);
                 let filter = filter.with_partitions(partitions.as_ref()).reporting_to(&in_rows);
-                let faults =
-                    self.renderer.message(message, Rows { is_match: verdict.is_match, filter, history }, part, flush);
+                let rows = Rows { is_match: verdict.is_match, filter, history, leaves: None };
+                let faults = self.renderer.message(message, rows, part, flush);
                 verdict.unsearched = verdict.unsearched.or(in_rows.get());
                 faults
             }

@@ -6,6 +6,7 @@ use kafkascope_base::suggest::did_you_mean;
 use kafkascope_document::Heading;
 use kafkascope_formats::grouping::Grouping;
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::filter::RowKind;
 
 use super::lag::LagQuery;
 use super::view::{StatsTable, StatsView};
@@ -53,6 +54,11 @@ impl Query {
     /// Whether its rows count records instead of messages.
     pub fn counts_records(&self) -> bool {
         matches!(&self.rows, Rows::Grouping(grouping, _) if grouping.counts_records())
+    }
+
+    /// What its filter selects, or what it needs whole.
+    pub fn row_kind(&self) -> RowKind {
+        if let Rows::Grouping(grouping, _) = &self.rows { grouping.row_kind() } else { RowKind::Messages }
     }
 
     /// Whether its rows come from fields of messages instead of the models.

@@ -255,7 +255,7 @@ impl Dialogs {
             prompt.completion = command::completion(prompt.parts().0, prompt.question == Question::Offset);
         } else if prompt.question == Question::Filter {
             let catalog = self.decoding.catalog;
-            prompt.error = Filter::parse(prompt.text(), catalog, &self.zone).err();
+            prompt.error = Filter::parse_for_messages_or_records(prompt.text(), catalog, &self.zone).err();
             if prompt.completion.selected.is_none() {
                 prompt.completion = Completion::new(prompt.parts().0, catalog, &self.seen);
             }

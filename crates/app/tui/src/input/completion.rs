@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_query::filter::{FIELDS, FieldType, SPECIAL, find_field, literal, quote};
+use kafkascope_query::filter::{
+    FIELDS, FieldInfo, FieldType, SPECIAL, find_field, find_field_of_records, literal, quote,
+};
 use regex::Regex;
 
 use super::seen::SeenValues;
@@ -44,7 +46,7 @@ impl Completion {
         let start = before.rfind(|c: char| c.is_whitespace() || SPECIAL.contains(c));
         let typed = before.get(start.map_or(0, |at| at + 1)..).unwrap_or_default();
         let typed = typed.strip_prefix('-').unwrap_or(typed);
-        let fields = FIELDS.iter().map(|info| info.name.to_owned());
+        let fields = fields_for_filters().map(|info| info.name.to_owned());
         // Names of APIs are conditions by themselves, but there are too many to suggest all.
         let apis = catalog.apis().into_iter().filter(|_| !typed.is_empty()).map(|api| api.name.clone());
         Self::with(before, typed, fields.chain(apis))
@@ -79,9 +81,20 @@ impl Completion {
     }
 }
 
+/// The fields of the list and of the view of records, with each name once.
+pub(crate) fn fields_for_filters() -> impl Iterator<Item = &'static FieldInfo> {
+    let is_meant = |info: &&FieldInfo| find_filter_field(info.name).is_some_and(|meant| meant.field == info.field);
+    FIELDS.iter().filter(is_meant)
+}
+
+/// What a name means in the list, or else in the view of records.
+pub(crate) fn find_filter_field(name: &str) -> Option<FieldInfo> {
+    find_field(name).or_else(|| find_field_of_records(name))
+}
+
 /// Values that a field can have, or has in the capture.
 fn values(field: &str, catalog: &Catalog, seen: &SeenValues) -> BTreeSet<String> {
-    let Some(info) = find_field(field) else { return BTreeSet::new() };
+    let Some(info) = find_filter_field(field) else { return BTreeSet::new() };
     match info.ty {
         FieldType::Api => catalog.apis().iter().map(|api| api.name.clone()).collect(),
         FieldType::Code(name) => {

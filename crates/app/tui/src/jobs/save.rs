@@ -246,8 +246,7 @@ impl<'p> Saver<'_, 'p> {
         file: &mut Output,
         context: &Context<'_>,
     ) -> Result<Summary, String> {
-        let mut layout = TableLayout::new(table, format);
-        layout.sources = self.index.capture_names();
+        let layout = TableLayout::new(table, format);
         match (table, &messages.subset) {
             (Table::Exchanges, _) => self.write_report(&self.whole_exchanges(messages), context, |input, options| {
                 exchanges::write_table(input, layout, options, file)

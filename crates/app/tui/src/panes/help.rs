@@ -4,7 +4,6 @@ use crossterm::event::KeyCode;
 use kafkascope_base::table::wrap;
 use kafkascope_config::action::{Action, Motion, TASKS, TOPICS, ViewKind};
 use kafkascope_config::keys::{Key, Keymap, Pressed};
-use kafkascope_query::filter::FIELDS;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
@@ -14,6 +13,7 @@ use crate::ProxyInfo;
 use crate::draw::scroll::Scroll;
 use crate::draw::text::{Pen, draw_popup};
 use crate::draw::theme::Theme;
+use crate::input::completion::fields_for_filters;
 use crate::input::prompt::{Input, Prompt, Question};
 
 /// What the help is about, and its visible part.
@@ -260,7 +260,8 @@ impl Page<'_> {
     }
 
     fn filter_fields(&self, query: &str) -> Vec<Line> {
-        let fields = FIELDS.iter().map(|field| Entry { term: field.name.to_owned(), help: field.about, name: "" });
+        let fields =
+            fields_for_filters().map(|field| Entry { term: field.name.to_owned(), help: field.about, name: "" });
         let fields = self.section("Fields for filters", fields, query);
         if !query.is_empty() {
             return fields;

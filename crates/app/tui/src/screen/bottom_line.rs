@@ -3,7 +3,6 @@
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
 use kafkascope_config::action::{Action, GENERAL_HINTS};
-use kafkascope_query::filter::find_field;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::{Modifier, Style};
@@ -13,6 +12,7 @@ use unicode_width::UnicodeWidthStr;
 use super::Screen;
 use crate::components::mode::Mode;
 use crate::draw::text::{Pen, keep_end};
+use crate::input::completion::find_filter_field;
 use crate::input::prompt::{Prompt, Question};
 use crate::panes::buttons::{Buttons, Clickable, Hint};
 use crate::panes::palette::{self, Palette};
@@ -153,7 +153,7 @@ impl Screen<'_> {
                 pen.put("  ", Style::new());
             }
             if let [word] = completion.words.as_slice()
-                && let Some(field) = find_field(word)
+                && let Some(field) = find_filter_field(word)
             {
                 pen.put(field.about, Style::new());
             }

@@ -37,6 +37,9 @@ impl Screen<'_> {
         }
         let status = self.input.status();
         let filter = self.list.filter().typed.as_ref();
+        if let Some(refusal) = filter.and_then(Filter::refusal) {
+            return format!("{}; see :records, or press Esc to clear the filter", sanitize(refusal));
+        }
         if let Some(cleared) = self.list.filter().cleared
             && (filter.is_none() || cleared.is_newest_change)
         {

@@ -30,7 +30,7 @@ fn printed(ui: &TestUi, path: &Path, filter: &str) -> Vec<String> {
         ..CaptureInput::new(Captures::open([path], Reread::No).unwrap(), catalog)
     };
     let (options, mut out) = (FormatOptions::plain(decoding, Zone::utc()), Vec::new());
-    records::write(Input::Captures(Box::new(input)), RecordsFormat::Text, &options, &mut out).unwrap();
+    records::write(Input::Captures(Box::new(input)), RecordsFormat::Text, None, &options, &mut out).unwrap();
     let text = String::from_utf8(out).unwrap();
     text.lines().map(|line| line.split_whitespace().skip(1).step_by(2).take(2).collect::<Vec<_>>().join(" ")).collect()
 }

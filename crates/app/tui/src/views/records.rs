@@ -14,6 +14,7 @@ use kafkascope_index::Forgotten;
 use kafkascope_index::matching::Follower;
 use kafkascope_index::records::{self, MAX_RUNS, Runs, Update};
 use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::{Filter, OmissionCounter, Source};
 
 use self::rows::RecordRows;
@@ -141,21 +142,29 @@ impl Records {
         self.cancel();
     }
 
-    fn start(&mut self, filter: Option<&Filter>) {
+    fn start(&mut self, filter: Option<&Filter>, catalog: &Catalog) {
         self.cancel();
-        let mut fields = filter.iter().flat_map(|filter| &filter.conditions).map(|condition| &condition.field);
-        let error = fields
-            .find(|field| field.source() == Source::Exchange)
-            .map(|field| format!("{field} is a property of exchanges, so it can't select records"));
+        let (mut counting, error) = match filter.map(|filter| for_records(filter, catalog)).transpose() {
+            Ok(filter) => (filter, None),
+            Err(error) => (None, Some(error)),
+        };
+        let note = counting.as_ref().and_then(Filter::note);
         let runs = Arc::default();
-        let mut counting = filter.cloned();
         let omissions = counting.as_mut().map(Filter::count_omissions).unwrap_or_default();
         if error.is_none() {
             self.finder.start((counting, Arc::clone(&runs)));
         }
-        let note = filter.and_then(|filter| filter.clone().for_records().note());
         let filter = filter.map(|filter| filter.text.to_string());
         self.search = Some(Search { filter, error, note, omissions, runs, ..Search::default() });
+    }
+}
+
+/// What the filter of the list means for records, or why it can't select them.
+fn for_records(filter: &Filter, catalog: &Catalog) -> Result<Filter, String> {
+    let filter = filter.for_records(catalog).map_err(|error| error.message)?;
+    match filter.conditions.iter().find(|condition| condition.field.source() == Source::Exchange) {
+        Some(condition) => Err(format!("{} is a property of exchanges, so it can't select records", condition.field)),
+        None => Ok(filter),
     }
 }
 
@@ -170,7 +179,7 @@ impl View for Records {
 
     fn update(&mut self, context: &Context<'_, '_>) {
         if self.search.as_ref().is_none_or(|search| search.filter != context.filter.text) {
-            self.start(context.filter.parsed.as_ref());
+            self.start(context.filter.parsed.as_ref(), context.index.catalog());
         }
         let is_frozen = context.input.is_paused() && self.search.as_ref().is_some_and(|search| search.has_caught_up);
         self.take_progress(context);

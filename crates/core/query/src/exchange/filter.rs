@@ -1,13 +1,14 @@
 //! Selects exchanges: a condition is met if the request or the response meets it.
 
 use super::{Exchange, Link};
-use crate::filter::{ConditionSet, Conditions, ConnectionConditions, ExchangeFacts, Field, Filter, Getter};
+use crate::filter::{ConditionSet, Conditions, ConnectionConditions, Field, Filter, Getter, Source};
 
 /// Evaluates a exchange filter whose links have the conditions of their messages.
 #[derive(Debug)]
 pub struct ExchangeFilter<'f> {
     filter: &'f Filter,
-    flags: Vec<FlagCondition>,
+    /// Conditions on the exchange itself, such as `unanswered`.
+    on_exchange: ConditionSet,
     /// Conditions that select one message of an exchange.
     separate: ConditionSet,
     /// Conditions such as `time > 10:00`.
@@ -15,24 +16,11 @@ pub struct ExchangeFilter<'f> {
     connections: ConnectionConditions,
 }
 
-/// A condition on the exchange itself, such as `unanswered`.
-#[derive(Debug)]
-struct FlagCondition {
-    number: u8,
-    is_met: fn(ExchangeFacts) -> bool,
-}
-
 impl<'f> ExchangeFilter<'f> {
     pub fn new(filter: &'f Filter) -> Self {
-        let mut flags = Vec::new();
-        for (number, condition) in filter.conditions.iter().enumerate() {
-            if let Getter::Exchange(is_met) = condition.field.getter() {
-                flags.push(FlagCondition { number: number as u8, is_met });
-            }
-        }
         Self {
             filter,
-            flags,
+            on_exchange: filter.conditions_from(Source::Exchange),
             separate: filter.select(|condition| {
                 matches!(condition.field, Field::Side | Field::Index | Field::Packet | Field::Wireshark(_))
             }),
@@ -49,7 +37,7 @@ impl<'f> ExchangeFilter<'f> {
 
     /// Whether the result depends on resends.
     pub fn needs_resends(&self) -> bool {
-        !self.flags.is_empty()
+        !self.on_exchange.is_empty()
     }
 
     /// Adds the conditions that hold for the connection of a message. To be called for all messages, in order.
@@ -116,12 +104,13 @@ impl<'f> ExchangeFilter<'f> {
     }
 
     fn conditions<T>(&self, exchange: &Exchange<T>) -> Conditions {
-        let facts = exchange.facts();
-        let mut own = Conditions::default();
-        for flag in &self.flags {
-            own.evaluated.insert(flag.number);
-            if (flag.is_met)(facts) {
-                own.met.insert(flag.number);
+        let mut own = Conditions { evaluated: self.on_exchange, met: ConditionSet::EMPTY };
+        for number in self.on_exchange.numbers() {
+            if let Some(condition) = self.filter.conditions.get(usize::from(number))
+                && let Getter::Exchange(get) = condition.field.getter()
+                && condition.accepts_cell(&get(exchange.facts()))
+            {
+                own.met.insert(number);
             }
         }
         exchange.halves().fold(own, |all, half| all | half.link.conditions)

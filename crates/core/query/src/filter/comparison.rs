@@ -15,7 +15,9 @@ use kafkascope_base::time::Time;
 
 use self::decimal::Decimal;
 pub(super) use self::literal::Literal;
+pub(super) use self::times::Period;
 use super::{Condition, Operator, Pattern, Value};
+use crate::cell::CellRef;
 use crate::zone::Zone;
 
 /// One value that a message has.
@@ -64,6 +66,27 @@ impl Condition {
     #[inline]
     pub(super) fn accepts_text(&self, text: &[u8]) -> bool {
         self.accepts(Operand::Text(text))
+    }
+
+    /// Whether the value that a row or an exchange has in a column meets the condition.
+    pub fn accepts_cell(&self, cell: &CellRef<'_>) -> bool {
+        const MICROSECONDS_PER_MILLISECOND: i64 = 1000;
+        match *cell {
+            CellRef::Null => false,
+            CellRef::Flag(flag) if self.operator == Operator::Exists => flag,
+            CellRef::Flag(flag) => self.accepts_number(flag.into()),
+            CellRef::Int(number) | CellRef::Duration(number) => self.accepts_number(number),
+            CellRef::Size(bytes) => self.accepts_number(bytes.cast_signed()),
+            CellRef::Float(milliseconds) => self.accepts_number((milliseconds * 1e6).round() as i64),
+            CellRef::Time(microseconds) => self.accepts_number(microseconds / MICROSECONDS_PER_MILLISECOND),
+            CellRef::Text(ref text) => self.accepts_text(text.as_bytes()),
+            CellRef::Bytes(bytes) => self.accepts(Operand::Bytes(bytes)),
+            CellRef::Texts(texts) | CellRef::Names(texts) => {
+                texts.iter().any(|text| self.accepts_text(text.as_bytes()))
+            }
+            CellRef::Headers(headers) => self.accepts_count(headers.len().cast_signed() as i64),
+            CellRef::List(cells) => cells.iter().any(|cell| self.accepts_cell(&cell.into())),
+        }
     }
 
     /// A count of none is 0, but it doesn't meet the name of its field alone.
@@ -133,6 +156,7 @@ impl Operand<'_> {
             }
             (Value::Any(Pattern::Exact(text), integer), _) => self.equals(text, Literal::new(text, *integer)),
             (Value::Text(pattern) | Value::Any(pattern, _), _) => !operator.is_ordering() && self.matches(pattern),
+            (Value::Date(period), Self::Text(text) | Self::Labeled(text, _)) => operator.holds(period.place_of(text)),
             (Value::Null, Self::Null) => true,
             (Value::Time(range), Self::Integer(number) | Self::Code(_, number)) => {
                 range.accepts_timestamp(operator, number)
@@ -170,11 +194,9 @@ impl Operand<'_> {
     fn order(self, literal: Literal<'_>) -> Option<Ordering> {
         match (self, literal) {
             (Self::Integer(number) | Self::Code(_, number), Literal::Integer(wanted)) => Some(number.cmp(&wanted)),
-            (Self::Text(text) | Self::Labeled(text, _), Literal::Integer(year)) if times::is_year_for(text, year) => {
-                Some(text.cmp(itoa::Buffer::new().format(year).as_bytes()))
-            }
+            // The condition has the year as a date too.
+            (Self::Labeled(text, _), Literal::Integer(year)) if times::is_year_for(text, year) => None,
             (Self::Text(text) | Self::Labeled(text, _), Literal::Text(wanted)) => {
-                // Other texts are in the order of their bytes, which suits dates and times.
                 Decimal::parse(text).is_none().then(|| times::order(text, wanted))
             }
             (Self::Integer(number) | Self::Code(_, number) | Self::Labeled(_, number), _) => {

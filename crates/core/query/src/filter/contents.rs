@@ -270,6 +270,8 @@ impl<'m, 'p> Contents<'m, 'p> {
                 | Getter::Introduction(_)
                 | Getter::Envelope(_)
                 | Getter::Exchange(_)
+                | Getter::Whole(_)
+                | Getter::Row(_)
                 | Getter::ErrorCodes
                 | Getter::Line
                 | Getter::Summary => {}
@@ -314,6 +316,7 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
             self.evaluation.begin(kind);
         }
         match scope {
+            Scope::Body(plan) => self.targets.retain(|target| target.is_in(plan)),
             Scope::Batch(..) => self.in_batch = true,
             Scope::Payload(_, plan) => self.payload = Some(plan),
             _ => {}

@@ -3,7 +3,8 @@
 use arrayvec::ArrayVec;
 use kafkascope_protocol::dissect::{Member, Scope, Value};
 use kafkascope_protocol::protocol;
-use kafkascope_protocol::select::FieldPath;
+
+use super::JsonPath;
 
 /// Maximum depth of nested fields; the decoder has the same.
 const MAX_DEPTH: usize = 64;
@@ -49,8 +50,8 @@ impl<'p> Cursor<'p> {
 
     /// Whether a path leads to the field `key` of the current struct or, without a key, to the current scope.
     #[inline]
-    pub fn is_at(&self, path: &FieldPath, key: Option<&'p str>) -> bool {
-        path.is_end_of(self.keys.iter().copied().chain(key))
+    pub fn is_at(&self, path: &JsonPath, key: Option<&'p str>) -> bool {
+        path.leads_to(self.keys.iter().copied().chain(key))
     }
 
     /// The field of a value. For an element of an array, this is the array.

@@ -7,6 +7,7 @@ use kafkascope_protocol::values::framing::RecordPart;
 use kafkascope_protocol::{datum, protocol};
 use smallvec::SmallVec;
 
+pub use self::json::json_at;
 use self::json::{Paths, Step};
 use super::evaluation::Evaluation;
 use super::record::{looks_like_json, split_path};
@@ -16,12 +17,14 @@ use super::{Condition, Field, Operand, Operator};
 const MAX_DEPTH: u32 = 64;
 
 /// A condition on a part of keys or values.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Target {
     condition: u8,
     pub part: RecordPart,
     /// Each name follows a dot, so names that contain dots need no quotes.
     path: String,
+    /// The first key of a path from the root. Only the messages with that field have the target.
+    root: Option<Box<str>>,
 }
 
 impl Target {
@@ -34,7 +37,14 @@ impl Target {
     pub fn new(condition: u8, field: &Field) -> Option<Self> {
         let Field::Path(path) = field else { return None };
         let (part, inner) = split_path(path)?;
-        Some(Self { condition, part, path: inner.iter().flat_map(|name| [".", name]).collect() })
+        let root = if path.is_from_root { path.keys.first().cloned() } else { None };
+        Some(Self { condition, part, path: inner.iter().flat_map(|name| [".", name]).collect(), root })
+    }
+
+    /// Whether its path can lead to the records of a message with this body.
+    pub fn is_in(&self, body: &protocol::Plan) -> bool {
+        let Some(root) = &self.root else { return true };
+        body.untagged(body.top()).iter().any(|field| field.key().eq_ignore_ascii_case(root))
     }
 
     /// Whether it is about something in the key or value, not about all of it.

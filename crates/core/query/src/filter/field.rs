@@ -6,16 +6,25 @@
 
 mod definitions;
 mod getter;
+mod in_message;
+mod macros;
 pub(super) mod paths;
+mod row;
+mod whole;
 pub(super) mod wireshark;
 
 use kafkascope_protocol::protocol::{self, Catalog, Meaning, Side};
 
-pub(super) use self::definitions::SASL_TOKEN;
 pub use self::definitions::{FIELDS, Field};
+pub(super) use self::getter::is_at_gap;
 pub use self::getter::{
-    BatchValue, Ends, EnvelopeGetter, EnvelopeValue, ExchangeFacts, Extent, Getter, RecordGetter, UNKNOWN,
+    BatchValue, Ends, EnvelopeGetter, EnvelopeValue, ExchangeFacts, ExchangeGetter, Extent, Getter, RecordGetter,
+    UNKNOWN,
 };
+pub(super) use self::in_message::SASL_TOKEN;
+pub use self::paths::JsonPath;
+pub use self::row::{EmptyRow, ReadCell, RowData, RowGetter, RowKind, Varies};
+pub use self::whole::{WholeGetter, WholeValue};
 use super::role::{Candidate, Role};
 
 /// Type of a field's values.
@@ -24,6 +33,8 @@ pub enum FieldType {
     /// True if present.
     Flag,
     Number,
+    /// A number whose name alone asks for more than 0.
+    Count,
     /// Bytes, with units such as `kB` and `MiB`.
     Size,
     /// Nanoseconds, with units such as `ms`.
@@ -61,6 +72,10 @@ pub enum FieldType {
     Any,
     /// In the key or value of a record: depends on its schema.
     Datum,
+    /// Written in base64.
+    Bytes,
+    /// All headers of a record.
+    Headers,
 }
 
 /// Where the value of a field comes from, which determines when it is known.
@@ -74,6 +89,8 @@ pub enum Source {
     Exchange,
     /// The body.
     Body,
+    /// A batch, a record or a leaf, while it is read.
+    Row,
 }
 
 /// What the parser, the help and completion know about a field with a name.
@@ -86,6 +103,8 @@ pub struct FieldInfo {
     pub headings: &'static [&'static str],
     pub forms: &'static [Form],
     pub field: Field,
+    /// The kind of row that has one value of it, or all of its values.
+    pub rows: RowKind,
     pub ty: FieldType,
     pub about: &'static str,
     /// Set if only requests or only responses can have a value.
@@ -100,6 +119,11 @@ pub struct Form {
 }
 
 impl FieldInfo {
+    /// Whether each message by itself can have a value, so that it works in all commands.
+    pub fn is_of_messages(&self) -> bool {
+        self.rows == RowKind::Messages
+    }
+
     /// All names but the main one.
     pub fn other_names(&self) -> impl Iterator<Item = &'static str> + use<> {
         let of_forms = self.forms.iter().flat_map(|form| form.names);
@@ -133,18 +157,36 @@ impl WiresharkField {
     }
 }
 
-/// Finds a field by any of its names, ignoring case. For a field of Wireshark, it is the closest of ours.
+/// Like [`find_in`], for messages.
 pub fn find(name: &str) -> Option<FieldInfo> {
+    find_in(RowKind::Messages, name)
+}
+
+/// Finds what a name means for a kind of rows, ignoring case. For a field of Wireshark, it is the closest of ours.
+pub fn find_in(rows: RowKind, name: &str) -> Option<FieldInfo> {
     if let Some(field) = wireshark::find(name) {
         return FIELDS.iter().find(|info| Some(&info.field) == field.own.as_ref()).cloned();
     }
-    FIELDS.iter().find_map(|info| info.named(name))
+    // A batch has no key, but that of its records is likelier meant than that of the API.
+    if rows == RowKind::Batches && name.eq_ignore_ascii_case("key") {
+        return declared_for(RowKind::Records, name);
+    }
+    rows.visible().iter().find_map(|kind| declared_for(*kind, name))
 }
 
-/// Like [`find`], for a word without an operator, where plain words are text.
-pub(super) fn find_alone(word: &str) -> Option<FieldInfo> {
+/// Finds a field that only records or batches have.
+pub fn find_in_records(name: &str) -> Option<FieldInfo> {
+    declared_for(RowKind::Records, name).or_else(|| declared_for(RowKind::Batches, name))
+}
+
+fn declared_for(rows: RowKind, name: &str) -> Option<FieldInfo> {
+    FIELDS.iter().filter(|info| info.rows == rows).find_map(|info| info.named(name))
+}
+
+/// Like [`find_in`], for a word without an operator, where plain words are text.
+pub(super) fn find_alone(rows: RowKind, word: &str) -> Option<FieldInfo> {
     let is_heading = |info: &FieldInfo| info.headings.iter().any(|heading| heading.eq_ignore_ascii_case(word));
-    find(word).filter(|info| !is_heading(info) && info.field != Field::Summary)
+    find_in(rows, word).filter(|info| !is_heading(info) && info.field != Field::Summary)
 }
 
 /// Returns the name of the filter field for a message field that names a topic, group, transaction or producer.
@@ -169,8 +211,10 @@ impl Field {
         match self.getter() {
             Getter::Envelope(_) => Source::Envelope,
             Getter::Exchange(_) => Source::Exchange,
+            Getter::Row(_) => Source::Row,
             Getter::Introduction(_) | Getter::SaslUser => Source::Connection,
             Getter::Body(_)
+            | Getter::Whole(_)
             | Getter::ErrorCodes
             | Getter::Faults
             | Getter::Record(_)
@@ -185,7 +229,22 @@ impl Field {
     pub(super) fn is_only_in_responses(&self, catalog: &Catalog) -> bool {
         match self {
             Self::Path(path) => !paths::is_in_requests(path, catalog),
-            _ => FIELDS.iter().any(|info| info.field == *self && info.only_in == Some(Side::Response)),
+            _ => self.is_only_in(Side::Response),
+        }
+    }
+
+    /// Whether its declaration says that only the messages in one direction have it.
+    pub(super) fn is_only_in(&self, side: Side) -> bool {
+        FIELDS.iter().any(|info| info.field == *self && info.only_in == Some(side))
+    }
+
+    /// The path that stands for it in filters and groupings, which also see a key or value that is no text.
+    pub(super) fn path_in_message(&self) -> Option<&'static str> {
+        match self {
+            Self::Key => Some("records.key"),
+            Self::Value => Some("records.value"),
+            Self::Headers => Some("records.headers"),
+            _ => None,
         }
     }
 
@@ -202,6 +261,8 @@ impl Field {
             Getter::Wireshark(field) => field.is_in_records(),
             Getter::Envelope(_)
             | Getter::Exchange(_)
+            | Getter::Whole(_)
+            | Getter::Row(_)
             | Getter::Body(_)
             | Getter::Introduction(_)
             | Getter::ErrorCodes
@@ -216,10 +277,12 @@ impl Field {
     pub fn role_of(&self, candidate: &Candidate<'_>) -> Option<Role> {
         match self.getter() {
             Getter::Body(role_of) | Getter::Introduction(role_of) => role_of(candidate),
-            Getter::Path(path) => path.is_end_of(candidate.keys.iter().map(|key| &**key)).then_some(Role::Any),
+            Getter::Path(path) => path.leads_to(candidate.keys.iter().map(|key| &**key)).then_some(Role::Any),
             Getter::Wireshark(field) => field.role_of(candidate),
             Getter::Envelope(_)
             | Getter::Exchange(_)
+            | Getter::Whole(_)
+            | Getter::Row(_)
             | Getter::ErrorCodes
             | Getter::Faults
             | Getter::SaslUser
@@ -246,7 +309,9 @@ impl Field {
     /// Whether its values may differ if the capture isn't read ahead. Names of topics also choose the decoders of records.
     pub fn depends_on_names(&self) -> bool {
         use Field::{Fault, Header, Line, Path, Summary, Topic, Wireshark};
-        self.is_proven_late() || matches!(self, Topic | Line | Summary | Fault | Header(_) | Path(_) | Wireshark(_))
+        self.is_proven_late()
+            || matches!(self, Topic | Line | Summary | Fault | Header(_) | Path(_) | Wireshark(_))
+            || matches!(self.getter(), Getter::Whole(_) | Getter::Row(_))
     }
 
     /// Whether a value from a part of the capture may be wrong, because a later message can contradict it.

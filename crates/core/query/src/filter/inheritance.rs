@@ -38,7 +38,7 @@ impl Inherited {
         Self {
             in_body: passed.intersection(in_body).without(in_records),
             // The response to a request with records has none that could be selected.
-            in_records: if filter.is_for_records { ConditionSet::EMPTY } else { passed.intersection(in_records) },
+            in_records: if filter.rows.has_records() { ConditionSet::EMPTY } else { passed.intersection(in_records) },
             shadowed: filter.inheritable.intersection(of_request).intersection(of_response),
         }
     }
@@ -126,6 +126,11 @@ impl Known {
         let Some(search) = self.record_search() else { return self.conditions };
         let (found, _) = *search.result.wait();
         self.conditions | if side == Side::Request { found } else { Conditions::all_met(found.met) }
+    }
+
+    /// Where a message and its request meet conditions.
+    pub(super) fn elements_with<'e>(&'e self, own: &'e Elements) -> impl Iterator<Item = &'e Elements> {
+        [Some(own), self.in_request_body(), self.in_request_records()].into_iter().flatten()
     }
 
     /// Where the request meets conditions, apart from its records.

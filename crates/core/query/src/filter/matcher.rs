@@ -12,16 +12,17 @@ use kafkascope_traffic::conversation::Message;
 use super::binding::Binding;
 use super::contents::Contents;
 use super::evaluation::{Evaluation, Program};
-use super::field::{Ends, EnvelopeGetter, Getter, UNKNOWN};
+use super::field::{Ends, EnvelopeGetter, Getter, UNKNOWN, is_at_gap};
 use super::meanings::Meanings;
 use super::record_reader::{self, Decoding};
 use super::topic::Topics;
 use super::wireshark::bytes;
 use super::{
-    Condition, ConditionSet, Conditions, Elements, Field, Filter, Inherited, Known, Operand, Operator, RowBits,
-    RowFilter, Source, Tree, Unsearched,
+    Condition, ConditionSet, Conditions, Elements, Field, Filter, Inherited, Known, LeafFilter, Operand, Operator,
+    RowBits, RowFilter, RowKind, Source, Tree, Unsearched,
 };
 use crate::exchange::has_acks_0;
+use crate::names::TOKEN_REFUSAL;
 use crate::row::RowBuilder;
 
 /// Evaluates a filter on one thread.
@@ -69,7 +70,12 @@ struct Stages {
     faults: ConditionSet,
     /// The conditions in `body` on fields that only responses have.
     in_responses: ConditionSet,
+    /// The conditions for which the message has to be written: as its line, or as a whole.
+    written: ConditionSet,
     line: ConditionSet,
+    /// The conditions that only batches, records or leaves can decide.
+    rows: ConditionSet,
+    leaves: ConditionSet,
     /// If omissions are counted: the conditions that records can meet, and those such as `time > 10:00`.
     on_records: ConditionSet,
     after_periods: ConditionSet,
@@ -110,11 +116,12 @@ impl<'p> Matcher<'p> {
     /// Creates a matcher. Secrets are compared only if `decoding` shows them.
     pub fn new(filter: Arc<Filter>, decoding: DecodeOptions<'p>) -> Self {
         let line = filter.select(|condition| matches!(condition.field, Field::Line | Field::Summary));
+        let written = line.union(filter.select(|condition| matches!(condition.field.getter(), Getter::Whole(_))));
         let body = filter.conditions_from(Source::Body).union(filter.conditions_from(Source::Connection));
         let if_counted = |conditions| if filter.omissions.is_some() { conditions } else { ConditionSet::EMPTY };
         let stages = Stages {
             envelope: filter.conditions_from(Source::Envelope),
-            body: body.without(line),
+            body: body.without(written),
             contents: filter
                 .select(|condition| matches!(condition.field.getter(), Getter::Faults | Getter::SaslUser))
                 .union(filter.in_contents),
@@ -125,7 +132,10 @@ impl<'p> Matcher<'p> {
                 .select(|condition| matches!(condition.field, Field::Wireshark(field) if field.is_whole_message())),
             faults: filter.conditions_on(&Field::Fault),
             in_responses: body.intersection(filter.only_in_responses),
+            written,
             line,
+            rows: filter.conditions_from(Source::Row),
+            leaves: filter.conditions_on_rows(RowKind::Fields),
             on_records: if_counted(filter.affected_by(Unsearched::NotCaptured)),
             after_periods: if_counted(filter.after_periods()),
             on_sides: if_counted(filter.conditions_of_side(Side::Request).evaluated),
@@ -155,13 +165,6 @@ impl<'p> Matcher<'p> {
     #[must_use]
     pub fn with_rows(self, rows: RowBits) -> Self {
         Self { located: self.located.union(rows.located()), programs: Default::default(), ..self }
-    }
-
-    /// A matcher for [`Filter::for_records`].
-    #[must_use]
-    pub fn for_records(self) -> Self {
-        let filter = Arc::new(Filter::clone(&self.filter).for_records());
-        Self { findings: self.findings, ..Self::new(filter, self.decoding) }
     }
 
     pub fn filter(&self) -> &Filter {
@@ -242,7 +245,11 @@ impl<'p> Matcher<'p> {
                 get(message).is_some_and(|number| condition.accepts_number(number))
             }
             EnvelopeGetter::Text(get) => get(message).is_some_and(|text| condition.accepts_text(&text)),
-            EnvelopeGetter::Time(get) => condition.accepts(Operand::CaptureTime(get(message), &self.filter.zone)),
+            EnvelopeGetter::Time(get) => {
+                get(message).is_some_and(|time| condition.accepts(Operand::CaptureTime(time, &self.filter.zone)))
+            }
+            EnvelopeGetter::MissingBytes if condition.operator == Operator::Exists => is_at_gap(message),
+            EnvelopeGetter::MissingBytes => condition.accepts_number(message.missing.cast_signed()),
             EnvelopeGetter::Address(get) => condition.accepts(Operand::Address(get(&Ends::of(message)))),
             EnvelopeGetter::BothAddresses => {
                 [message.client, message.broker].into_iter().any(|end| condition.accepts(Operand::Address(end)))
@@ -330,7 +337,7 @@ impl<'p> Matcher<'p> {
         mut conditions: Conditions,
     ) -> (Verdict, Conditions) {
         let (mut result, mut unsearched) = (self.filter.evaluate(conditions), None);
-        for stage in [self.stages.envelope, self.stages.body, self.stages.line] {
+        for stage in [self.stages.envelope, self.stages.body, self.stages.written] {
             if result.is_some() {
                 break;
             }
@@ -346,12 +353,32 @@ impl<'p> Matcher<'p> {
         if let Some(is_match) = result {
             return (Verdict { is_match, unsearched }, conditions);
         }
+        if !self.stages.rows.is_empty() {
+            // Its rows decide, so it has to be passed on.
+            return (Verdict { is_match: true, unsearched }, conditions);
+        }
+        let own = self.bound_elements(message, known, conditions);
+        let is_match =
+            self.filter.is_complete(conditions) && self.filter.matches(conditions, known.elements_with(&own));
+        (Verdict { is_match, unsearched: unsearched.or(own.unsearched) }, conditions)
+    }
+
+    /// Where a message itself meets the bound conditions.
+    fn bound_elements(&mut self, message: &Message<'_, 'p>, known: &Known, conditions: Conditions) -> Elements {
         let Binding { bound, counts, .. } = self.filter.binding;
         let searched = known.record_search().map_or(ConditionSet::EMPTY, |search| search.wanted);
-        let (_, own) = self.with_elements(message, bound.intersection(conditions.met).without(searched).union(counts));
-        let elements = [Some(&own), known.in_request_body(), known.in_request_records()].into_iter().flatten();
-        let is_match = self.filter.is_complete(conditions) && self.filter.matches(conditions, elements);
-        (Verdict { is_match, unsearched: unsearched.or(own.unsearched) }, conditions)
+        self.with_elements(message, bound.intersection(conditions.met).without(searched).union(counts)).1
+    }
+
+    /// The filter for the leaves of a message that may match, if it has conditions on them.
+    #[inline]
+    pub fn for_leaves<'k>(&mut self, message: &Message<'_, 'p>, known: &'k Known) -> Option<LeafFilter<'k>> {
+        if self.stages.leaves.is_empty() {
+            return None;
+        }
+        let (_, conditions) = self.decide(message, known, known.conditions_of(message.side()));
+        let own = self.bound_elements(message, known, conditions);
+        Some(LeafFilter::new(Arc::clone(&self.filter), conditions, own, known))
     }
 
     /// Why records of a message weren't searched, if they might have changed the result for it or for its response.
@@ -456,7 +483,7 @@ impl<'p> Matcher<'p> {
 
     /// Evaluates the conditions that the rows of a message have in common, unless none of them can match.
     pub fn for_rows(&mut self, message: &Message<'_, 'p>, mut known: Conditions, rows: RowBits) -> Conditions {
-        for stage in [self.stages.envelope, self.stages.body, self.stages.line] {
+        for stage in [self.stages.envelope, self.stages.body, self.stages.written] {
             if self.filter.expression.evaluate(rows.loosen(known)) == Some(false) {
                 break;
             }
@@ -471,7 +498,7 @@ impl<'p> Matcher<'p> {
 
     /// Whether a record of a message matches because of the words in it. The message itself doesn't match then.
     pub fn finds_words_in_records(&mut self, message: &Message<'_, 'p>, known: &Known, rows: RowBits) -> bool {
-        if !self.filter.is_for_records || self.stages.line.is_empty() {
+        if !self.filter.rows.has_records() || self.stages.line.is_empty() {
             return false;
         }
         let conditions = self.for_rows(message, known.conditions, rows);
@@ -521,8 +548,8 @@ impl<'p> Matcher<'p> {
     /// Evaluates all conditions that can be evaluated on a single message, for combining them with those of the other
     /// half of its exchange.
     pub fn all(&mut self, message: &Message<'_, 'p>) -> (Conditions, Elements) {
-        let Stages { envelope, body, line, .. } = self.stages;
-        let (conditions, mut elements) = self.with_elements(message, envelope.union(body).union(line));
+        let Stages { envelope, body, written, .. } = self.stages;
+        let (conditions, mut elements) = self.with_elements(message, envelope.union(body).union(written));
         if !self.stages.on_records.is_empty() {
             elements.unsearched = Unsearched::if_incomplete(message).or(elements.unsearched);
         }
@@ -564,6 +591,14 @@ impl<'p> Matcher<'p> {
             if self.rows.has_inferred_topic(message) {
                 let topics = &message.topics.clone().with_inferences(None);
                 met.insert_all(self.met_by_line(&Message { topics, ..*message }).intersection(wanted));
+            }
+        }
+        for number in wanted.intersection(self.stages.written).numbers() {
+            if let Some(condition) = self.filter.conditions.get(usize::from(number))
+                && let Getter::Whole(getter) = condition.field.getter()
+                && condition.accepts_cell(&getter.get(message, self.decoding))
+            {
+                met.insert(number);
             }
         }
         Conditions { evaluated: wanted, met }
@@ -609,7 +644,9 @@ impl<'p> Matcher<'p> {
         if message.has_error_token() {
             for (number, condition) in (0..).zip(&filter.conditions) {
                 // It is an error, but equals no code.
-                evaluation.note(number, condition.field == Field::Error, |_| condition.operator == Operator::Exists);
+                evaluation.note(number, condition.field == Field::Error, |_| {
+                    condition.accepts_text(TOKEN_REFUSAL.as_bytes())
+                });
             }
         }
         if stages.topics.intersects(evaluation.open())

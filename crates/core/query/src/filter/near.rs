@@ -5,7 +5,7 @@
 use kafkascope_base::suggest::is_typo_of;
 
 use super::parser::{literal, quote};
-use super::{FIELDS, Field, FieldType, Operator};
+use super::{FIELDS, Field, FieldType, Operator, Source};
 
 /// Where text can be in a record, the likeliest first.
 const IN_RECORDS: [&str; 4] = ["records.value", "records.key", "records.headers.value", "records.headers.key"];
@@ -26,7 +26,8 @@ fn flag_for(word: &str) -> Option<&'static str> {
     if let Some((flag, _)) = SYNONYMS.iter().find(|(_, synonyms)| synonyms.contains(&word.as_str())) {
         return Some(flag);
     }
-    let flags = FIELDS.iter().filter(|info| info.ty == FieldType::Flag || info.field == Field::Error);
+    let of_messages = FIELDS.iter().filter(|info| info.field.source() != Source::Row);
+    let flags = of_messages.filter(|info| info.ty == FieldType::Flag || info.field == Field::Error);
     // Many words are one letter away from a short name.
     flags.map(|info| info.name).find(|flag| flag.len() > 3 && is_typo_of(&word, flag))
 }
@@ -56,9 +57,6 @@ pub(super) fn note_on_name(name: &str) -> Option<String> {
 pub(super) fn of_text(text: &str) -> Vec<String> {
     let mut near = Vec::from_iter(flag_for(text).map(str::to_owned));
     near.extend(IN_RECORDS.iter().map(|name| format!("{name} contains {}", literal(text))));
-    if text.eq_ignore_ascii_case("tombstone") {
-        near.push("records.value=null".to_owned());
-    }
     // A line has only the start of a long list.
     near.extend(["topic", "group"].map(|name| format!("{name} contains {}", literal(text))));
     near

@@ -63,6 +63,7 @@ fn is_met(condition: &Condition, facts: &StreamFacts<'_>, ends: [SocketAddr; 2])
         | EnvelopeGetter::Named { .. }
         | EnvelopeGetter::Text(_)
         | EnvelopeGetter::Time(_)
+        | EnvelopeGetter::MissingBytes
         | EnvelopeGetter::ClientId => None,
     }
 }

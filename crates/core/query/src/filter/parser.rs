@@ -10,7 +10,7 @@
 //! Wireshark's `eq`, `ne`, `lt`, `le`, `gt`, `ge` and `~` work with all fields. An address with a port, such as
 //! `10.0.0.7:9092`, is a condition by itself.
 
-mod columns;
+mod names;
 mod values;
 
 use std::mem;
@@ -18,6 +18,7 @@ use std::net::SocketAddr;
 use std::ops::Range;
 
 use kafkascope_base::text::is_unsafe;
+use kafkascope_protocol::protocol::Side;
 use nom::branch::alt;
 use nom::bytes::complete::{escaped_transform, is_not, tag, take_till, take_while1};
 use nom::character::complete::{char, one_of};
@@ -26,15 +27,13 @@ use nom::sequence::delimited;
 use nom::{IResult, Parser as _};
 
 use super::binding::Binding;
-use super::columns::FIELD_OF_COLUMNS;
 use super::field::wireshark::{self, Kind};
 use super::field::{self, Field, FieldType, WiresharkField, paths};
-use super::key::KeyMeaning;
 use super::value::{NULL, Names, Pattern, Value, convert};
 use super::wireshark::hints;
 use super::words::{self, After, is_lookalike};
 use super::{
-    ColumnName, Condition, ConditionSet, Expression, Filter, FilterError, MAX_CONDITIONS, Operator, lookup, near,
+    Condition, ConditionSet, Expression, Filter, FilterError, MAX_CONDITIONS, Operator, RowKind, Source, lookup, near,
 };
 
 /// Characters that end a word, apart from spaces.
@@ -93,14 +92,14 @@ impl Token<'_> {
     }
 }
 
-pub(super) fn parse(text: &str, names: Names<'_>, columns: &[ColumnName]) -> Result<Filter, FilterError> {
+pub(super) fn parse(text: &str, names: Names<'_>, rows: RowKind) -> Result<Filter, FilterError> {
     let Names { catalog, zone } = names;
     let tokens = tokens(text)?;
     // cmd.exe passes single quotes on, and other quotes get into settings of services.
     if let [(Token::Quoted(inner), _)] = tokens.as_slice()
         && has_comparison(inner)
     {
-        return parse(inner, names, columns);
+        return parse(inner, names, rows);
     }
     let mut parser = Parser {
         text,
@@ -111,20 +110,17 @@ pub(super) fn parse(text: &str, names: Names<'_>, columns: &[ColumnName]) -> Res
         depth: 0,
         after: After::Other,
         searched: Vec::new(),
-        words: Vec::new(),
         notes: Vec::new(),
-        keys: Vec::new(),
         near: Vec::new(),
-        columns,
-        on_columns: Vec::new(),
+        rows,
     };
     let expression = if parser.tokens.is_empty() { Expression::And(Vec::new()) } else { parser.any()? };
     if parser.peek().is_some() {
         return Err(parser.error("unexpected \")\"".to_owned()));
     }
-    let (expression, on_columns) = parser.split_off_columns(expression)?;
     let mut filter = Filter {
-        on_columns,
+        rows,
+        refusal: None,
         text: text.into(),
         binding: Binding::new(&expression, &parser.conditions),
         expression,
@@ -132,18 +128,15 @@ pub(super) fn parse(text: &str, names: Names<'_>, columns: &[ColumnName]) -> Res
         in_contents: ConditionSet::EMPTY,
         beside_records: ConditionSet::EMPTY,
         only_in_responses: ConditionSet::EMPTY,
+        only_in_requests: ConditionSet::EMPTY,
         inheritable: ConditionSet::EMPTY,
         ambiguous: ConditionSet::EMPTY,
         near: parser.near,
         searched: parser.searched,
         notes: parser.notes,
-        keys: parser.keys,
-        is_for_records: false,
         omissions: None,
-        words: Vec::new(),
         zone: zone.clone(),
     };
-    filter.words = filter.expression.joined_words(&parser.words);
     filter.in_contents = filter.select(|condition| condition.field.is_in_contents(catalog));
     filter.beside_records = filter.select(|condition| match &condition.field {
         Field::Path(path) => !filter.in_contents.is_empty() && paths::is_beside_records(path, catalog),
@@ -151,6 +144,7 @@ pub(super) fn parse(text: &str, names: Names<'_>, columns: &[ColumnName]) -> Res
     });
     filter.only_in_responses =
         filter.select(|condition| condition.field.is_only_in_responses(catalog)).without(filter.in_contents);
+    filter.only_in_requests = filter.select(|condition| condition.field.is_only_in(Side::Request));
     filter.inheritable = filter.select(|condition| condition.field.is_in_body()).without(filter.only_in_responses);
     filter.ambiguous =
         filter.select(|condition| matches!(&condition.field, Field::Path(path) if paths::is_ambiguous(path, catalog)));
@@ -161,7 +155,9 @@ pub(super) fn parse(text: &str, names: Names<'_>, columns: &[ColumnName]) -> Res
 fn has_comparison(text: &str) -> bool {
     tokens(text).unwrap_or_default().array_windows().any(|[(name, _), (operator, _)]| {
         let is_field = |name: &str| {
-            field::find_alone(name).is_some() || wireshark::find(name).is_some() || name.starts_with("records.")
+            field::find_alone(RowKind::Records, name).is_some()
+                || wireshark::find(name).is_some()
+                || name.starts_with("records.")
         };
         matches!((name, operator), (Token::Word(name), Token::Compare(_)) if is_field(name))
     }) && text.contains(['=', '<', '>', '{', '≠', '≤', '≥'])
@@ -302,14 +298,9 @@ struct Parser<'t> {
     /// What the next term follows.
     after: After<'t>,
     searched: Vec<String>,
-    /// Words that may have been meant as a column, with the numbers of their conditions.
-    words: Vec<(usize, &'t str)>,
     notes: Vec<String>,
-    keys: Vec<KeyMeaning>,
     near: Vec<(Range<usize>, String)>,
-    /// The columns that only the table has, and the conditions on them.
-    columns: &'t [ColumnName],
-    on_columns: Vec<(String, Condition)>,
+    rows: RowKind,
 }
 
 impl<'t> Parser<'t> {
@@ -397,13 +388,9 @@ impl<'t> Parser<'t> {
                 return Err(self.error_at(place, problem));
             }
             Token::Word(word) => match self.peek().and_then(Token::comparison) {
-                Some(comparison) if word.eq_ignore_ascii_case("key") => {
-                    self.next += 1;
-                    self.key_comparison(word, place, comparison)?
-                }
                 Some(comparison) => {
                     self.next += 1;
-                    self.column_comparison(word, place, comparison)?
+                    self.named_comparison(word, place, comparison)?
                 }
                 _ => self.bare_word(word, place)?,
             },
@@ -488,36 +475,6 @@ impl<'t> Parser<'t> {
         self.note(format!("as in Wireshark, {} {pitfall}", field.name));
     }
 
-    /// A condition after `key` and its operator. It is read both for the key of a record and for the API key.
-    fn key_comparison(
-        &mut self,
-        name: &'t str,
-        place: Range<usize>,
-        comparison: Comparison,
-    ) -> Result<Expression, FilterError> {
-        const OF_RECORD: &str = "records.key";
-        let start = self.next;
-        let number = self.conditions.len();
-        let of_record = match self.comparison(OF_RECORD, place.clone(), comparison) {
-            Ok(_) => self.conditions.pop(),
-            Err(_) => None,
-        };
-        self.next = start;
-        match self.comparison(name, place.clone(), comparison) {
-            Ok(expression) => {
-                if let Some(of_api) = self.conditions.get(number) {
-                    self.keys.push(KeyMeaning::of(number, of_api, of_record, self.names.catalog));
-                }
-                Ok(expression)
-            }
-            Err(error) => {
-                self.next = start;
-                self.keys.push(KeyMeaning::Record { why_no_api: error.message });
-                self.comparison(OF_RECORD, place, comparison)
-            }
-        }
-    }
-
     /// A condition after its field and operator.
     fn comparison(
         &mut self,
@@ -525,23 +482,31 @@ impl<'t> Parser<'t> {
         place: Range<usize>,
         comparison: Comparison,
     ) -> Result<Expression, FilterError> {
-        let foreign = wireshark::find(name);
-        let (field, ty) = match foreign {
+        let field = match wireshark::find(name) {
             Some(foreign) => {
                 self.note_pitfall(foreign, comparison);
                 (foreign.field(), foreign.ty)
             }
-            None if let Some(column) = self.column(name) => (FIELD_OF_COLUMNS, column.ty),
-            None => {
-                lookup::field(name, self.names.catalog).map_err(|error| self.error_at(place.clone(), error.into()))?
-            }
+            None => lookup::field(self.rows, name, self.names.catalog)
+                .map_err(|error| self.error_at(place.clone(), error.into()))?,
         };
+        self.comparison_of(name, field, place, comparison)
+    }
+
+    /// Like [`Parser::comparison`], once it is known which field the name means.
+    fn comparison_of(
+        &mut self,
+        name: &'t str,
+        (field, ty): (Field, FieldType),
+        place: Range<usize>,
+        comparison: Comparison,
+    ) -> Result<Expression, FilterError> {
+        let foreign = wireshark::find(name);
         if let Some(note) = near::note_on_name(name) {
             self.note(note);
         }
-        // Tables have counts where filters have flags.
         if ty == FieldType::Flag && comparison == Comparison::Is(Operator::Greater) && self.accept(&Token::Word("0")) {
-            return self.condition_on(name, Condition { field, operator: Operator::Exists, values: Vec::new() }, place);
+            return self.condition(Condition { field, operator: Operator::Exists, values: Vec::new() }, place);
         }
         let operator = if let Comparison::Is(operator) | Comparison::IsNot(operator) = comparison {
             operator
@@ -563,7 +528,7 @@ impl<'t> Parser<'t> {
         if is_set && self.accept(&Token::OpenSet) {
             loop {
                 match self.range(name, &field, ty)? {
-                    Some(range) => values.push(range),
+                    Some(range) => values.extend(range),
                     None => values.extend(self.value(name, &field, ty, operator)?),
                 }
                 if self.accept(&Token::CloseSet) {
@@ -579,6 +544,8 @@ impl<'t> Parser<'t> {
         } else if ty == FieldType::Flag {
             match self.literal()?.to_ascii_lowercase().as_str() {
                 "true" | "1" => {}
+                // A flag of a row can also be null.
+                "false" | "0" if field.source() == Source::Row => values.push(Value::Number(0)),
                 "false" | "0" => is_negated = !is_negated,
                 _ => return Err(self.error_at(self.place(self.next - 1), "expected true or false".to_owned())),
             }
@@ -606,7 +573,7 @@ impl<'t> Parser<'t> {
             }
             _ => operator,
         };
-        let condition = self.condition_on(name, Condition { field: field.clone(), operator, values }, place.clone())?;
+        let condition = self.condition(Condition { field: field.clone(), operator, values }, place.clone())?;
         // In Wireshark, `!=` also says that the field is there. So does `not in`, except in versions as old as 4.0.
         let may_lack = |it: &WiresharkField| !matches!(it.kind, Kind::Time(_) | Kind::Packet | Kind::Port(_));
         let needs_presence = comparison == Comparison::IsNot(operator) || comparison == Comparison::NotIn;
@@ -669,11 +636,6 @@ impl<'t> Parser<'t> {
                 };
                 return self.presence(field.field(), place);
             }
-            _ if self.column(word).is_some_and(|column| column.ty == FieldType::Flag) => {
-                self.after = After::Flag;
-                let condition = Condition { field: FIELD_OF_COLUMNS, operator: Operator::Exists, values: Vec::new() };
-                return self.condition_on(word, condition, place);
-            }
             "odd" => {
                 let fields = [Field::Fault, Field::Gap, Field::Guessed, Field::Assumed];
                 let flags = fields.map(|field| Condition { field, operator: Operator::Exists, values: Vec::new() });
@@ -689,29 +651,21 @@ impl<'t> Parser<'t> {
             // Simple words such as `key` are more likely text.
             _ if word.contains(|letter: char| letter == '.' || letter.is_uppercase())
                 && word.starts_with(|letter: char| !letter.is_uppercase())
-                && field::find_alone(word).is_none()
+                && field::find_alone(self.rows, word).is_none()
                 && let Some(field) = lookup::path(word, self.names.catalog) =>
             {
                 self.after = After::Field(word);
                 Condition { field, operator: Operator::Exists, values: Vec::new() }
             }
-            _ => match (field::find_alone(&lower), self.names.catalog.api_by_name(word)) {
-                (Some(info), _) => {
-                    if lower == "key" {
-                        self.words.push((self.conditions.len(), word));
-                        self.add_near(place.start, vec!["records.key".to_owned()]);
-                    }
-                    let is_flag = info.ty == FieldType::Flag || info.field == Field::Error;
-                    self.after = if is_flag { After::Flag } else { After::Field(word) };
-                    Condition { field: info.field, operator: Operator::Exists, values: Vec::new() }
-                }
+            _ if let Some(expression) = self.bare_name(word, &place)? => return Ok(expression),
+            _ => match self.names.catalog.api_by_name(word) {
                 _ if let Some((name, _)) = word.split_once([':', '~'])
-                    && field::find_alone(name).is_some() =>
+                    && field::find_alone(self.rows, name).is_some() =>
                 {
                     return Err(self.error_at(place, format!("use {name}=…, or quote the text")));
                 }
                 // A number is more likely a port or an id.
-                (None, Some(api)) if word.parse::<i64>().is_err() => is(Field::Api, api.key.0.into()),
+                Some(api) if word.parse::<i64>().is_err() => is(Field::Api, api.key.0.into()),
                 _ if let Some(problem) = words::objection(&lower, after, self.tokens.len() == 1) => {
                     let hint =
                         hints::unsupported(&lower, self.names.catalog).filter(|_| !matches!(after, After::Field(_)));
@@ -720,7 +674,6 @@ impl<'t> Parser<'t> {
                 }
                 _ => {
                     self.searched.push(word.to_owned());
-                    self.words.push((self.conditions.len(), word));
                     return self.line(word, place);
                 }
             },

@@ -76,7 +76,7 @@ fn unescape(mut rest: &str) -> Vec<u8> {
 fn first_escape(text: &str) -> Option<(Vec<u8>, &str)> {
     let (letter, rest) = text.split_at_checked(1)?;
     let (character, rest) = match letter {
-        "\\" | "\"" | "'" => return Some((letter.into(), rest)),
+        "\\" | "\"" | "'" | "," => return Some((letter.into(), rest)),
         "x" => return Some((from_hex(rest.get(..2)?)?, rest.get(2..)?)),
         "u" => code_point(rest)?,
         "n" => ('\n', rest),

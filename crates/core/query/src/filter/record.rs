@@ -3,8 +3,9 @@
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{BatchInfo, Member};
 use kafkascope_protocol::protocol::Side;
-use kafkascope_protocol::select::FieldPath;
 use kafkascope_protocol::values::framing::RecordPart;
+
+use super::JsonPath;
 
 /// What is known about a record before its key is read.
 #[derive(Debug, Clone, Copy)]
@@ -74,10 +75,11 @@ pub fn looks_like_json(bytes: &[u8]) -> bool {
 }
 
 /// Splits a path that leads to the key or value of a record, or into it. Returns the names after `key` or `value`.
-pub fn split_path(path: &FieldPath) -> Option<(RecordPart, &[Box<str>])> {
+pub fn split_path(path: &JsonPath) -> Option<(RecordPart, &[Box<str>])> {
     let part =
         |key: &str| [RecordPart::Key, RecordPart::Value].into_iter().find(|part| key.eq_ignore_ascii_case(part.name()));
     if let [key, inner @ ..] = &*path.keys
+        && !path.is_from_root
         && let Some(part) = part(key)
     {
         return Some((part, inner));

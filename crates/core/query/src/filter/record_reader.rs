@@ -18,7 +18,7 @@ use kafkascope_traffic::conversation::Message;
 
 use super::record::{RecordHead, part_of};
 use super::rows::{RowFilter, RowValues};
-use super::{ConditionSet, Unsearched};
+use super::{ConditionSet, Elements, EmptyRow, RowData, Unsearched};
 use crate::batch::history::History;
 use crate::batch::{Batch, Decoded, Record, text};
 use crate::cell::{Contents, Header};
@@ -53,8 +53,8 @@ pub fn read<'m, 'p>(
         return FaultSummary::default();
     }
     let options = options.with_topics(message.topics);
-    // Words are searched for in the decoded keys and values.
-    let decoding = if filter.searches_records() { Decoding::Wanted } else { decoding };
+    // Conditions may be about the decoded keys and values.
+    let decoding = if filter.needs_whole_records() { Decoding::Wanted } else { decoding };
     let mut json = Vec::new();
     let mut reader = Reader {
         message,
@@ -65,6 +65,7 @@ pub fn read<'m, 'p>(
             contents: filter.contents(options),
             outside_of_record: ConditionSet::EMPTY,
             has_selected: false,
+            waiting: Vec::new(),
         },
         found,
         batch: Batch::default(),
@@ -78,6 +79,7 @@ pub fn read<'m, 'p>(
         tallies: Vec::new(),
         json: JsonWriter::new(options, &mut json),
         internal: None,
+        empty: EmptyRow::default(),
     };
     dissect::<dyn Visitor>(&message.layout, message.frame, &mut reader);
     if let Some(reason) = reader.unsearched.or(reader.selection.contents.and_then(|contents| contents.unsearched)) {
@@ -108,6 +110,7 @@ struct Reader<'r, 'm, 'p> {
     /// Receives the fields of [`Reader::internal`].
     json: JsonWriter<'r, 'p>,
     internal: Option<Internal>,
+    empty: EmptyRow,
 }
 
 /// The key or value of an internal topic that is being decoded.
@@ -126,6 +129,18 @@ struct Selection<'m, 'p> {
     outside_of_record: ConditionSet,
     /// A record of the current batch was selected.
     has_selected: bool,
+    /// The records that [wait for the end of their batch](RowFilter::waits_for_batches).
+    waiting: Vec<Candidate>,
+}
+
+/// What the filter has found in a record, or in a batch without any.
+struct Candidate {
+    offset: Option<i64>,
+    /// The conditions on contents that it meets, and where in its headers.
+    contents: ConditionSet,
+    headers: Option<Elements>,
+    /// The conditions on text, and on the fields that only records have.
+    met: ConditionSet,
 }
 
 impl Selection<'_, '_> {
@@ -139,26 +154,41 @@ impl Selection<'_, '_> {
             *contents.met() = ConditionSet::EMPTY;
         }
         self.has_selected = false;
+        self.waiting.clear();
     }
 
-    /// Decides on a record, or a batch without any, and forgets the conditions that it has met. `words` are the
-    /// conditions on text that it meets.
-    fn accepts(&mut self, batch: &Batch, offset: Option<i64>, words: ConditionSet, outside: ConditionSet) -> bool {
+    /// Takes the conditions on contents that were met. The next record starts with those that are met `outside` of it.
+    #[inline]
+    fn take_candidate(&mut self, offset: Option<i64>, met: ConditionSet, outside: ConditionSet) -> Candidate {
         let contents =
             self.contents.as_mut().map_or(ConditionSet::EMPTY, |contents| std::mem::replace(contents.met(), outside));
-        let headers = self.contents.as_mut().map(super::Contents::take_elements);
+        Candidate { offset, contents, headers: self.contents.as_mut().map(super::Contents::take_elements), met }
+    }
+
+    /// Keeps a record until the end of its batch, unless the filter can't tell it from the last one.
+    fn postpone(&mut self, record: Candidate, needs_offsets: bool) {
+        let has_headers = record.headers.as_ref().is_some_and(|headers| !headers.is_empty());
+        let is_alike = |last: &Candidate| (last.contents, last.met) == (record.contents, record.met);
+        if needs_offsets || has_headers || !self.waiting.last().is_some_and(is_alike) {
+            self.waiting.push(record);
+        }
+    }
+
+    /// `of_batch` are those conditions on the fields that only batches have which are met.
+    #[inline]
+    fn accepts(&self, batch: &Batch, of_batch: ConditionSet, candidate: &Candidate) -> bool {
         self.filter.is_none_or(|filter| {
             filter.accepts(&RowValues {
                 topic: batch.topic.as_deref().map(str::as_bytes),
                 topic_id: batch.topic_id,
                 partition: batch.partition.map(Into::into),
-                offset,
+                offset: candidate.offset,
                 codec: batch.info.map(|info| info.codec().0.into()),
                 producer: batch.producer_id,
                 error: batch.history.error,
-                contents,
-                words,
-                headers: headers.as_ref(),
+                contents: candidate.contents,
+                met: candidate.met.union(of_batch),
+                headers: candidate.headers.as_ref(),
             })
         })
     }
@@ -283,7 +313,38 @@ impl<'p> Reader<'_, '_, 'p> {
     #[inline]
     fn selects(&mut self, words: ConditionSet) -> bool {
         self.batch.records += 1;
-        self.selection.accepts(&self.batch, self.record.offset, words, self.selection.outside_of_record)
+        let Some(filter) = &self.selection.filter else { return true };
+        let (bits, waits_for_batch) = (filter.bits(), filter.waits_for_batches());
+        let met = words.union(self.met_by_row(bits.only_of_record));
+        let record = self.selection.take_candidate(self.record.offset, met, self.selection.outside_of_record);
+        if waits_for_batch {
+            self.selection.postpone(record, bits.needs_offsets());
+            return false;
+        }
+        self.selection.accepts(&self.batch, self.met_by_row(bits.only_of_batch), &record)
+    }
+
+    /// Whether the batch that has just ended is selected.
+    fn selects_batch(&mut self) -> bool {
+        let Some(filter) = self.selection.filter else { return true };
+        let of_batch = self.met_by_row(filter.bits().only_of_batch);
+        let selection = &mut self.selection;
+        let whole = selection.take_candidate(self.batch.base_offset, ConditionSet::EMPTY, ConditionSet::EMPTY);
+        if self.batch.records == 0 {
+            return selection.accepts(&self.batch, of_batch, &whole);
+        }
+        selection.has_selected
+            || selection.waiting.iter().any(|record| selection.accepts(&self.batch, of_batch, record))
+    }
+
+    /// Those of some conditions that the current batch and record meet.
+    #[inline]
+    fn met_by_row(&self, conditions: ConditionSet) -> ConditionSet {
+        if conditions.is_empty() {
+            return conditions;
+        }
+        let row = RowData { batch: &self.batch, record: &self.record, ..self.empty.of(self.message, self.history) };
+        self.selection.filter.map_or(ConditionSet::EMPTY, |filter| filter.met_by(conditions, &row))
     }
 
     #[inline]
@@ -397,10 +458,7 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
             }
         }
         if let Scope::Batch(_, _, Nesting::TopLevel) = scope {
-            let selection = &mut self.selection;
-            let is_accepted =
-                selection.accepts(&self.batch, self.batch.base_offset, ConditionSet::EMPTY, ConditionSet::EMPTY);
-            if selection.has_selected || is_accepted && self.batch.records == 0 {
+            if self.selects_batch() {
                 (self.found)(Found::Batch(&self.batch));
             }
             self.in_batch = false;
@@ -447,8 +505,8 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
             self.selection.outside_of_record = *contents.met();
             contents.schema_record(record, parts);
         }
-        // Unless words are searched for in its text, a record is only copied and decoded if it is selected.
-        let is_decided = !self.selection.filter.is_some_and(|filter| filter.searches_records());
+        // Unless the filter needs all of it, a record is only copied and decoded if it is selected.
+        let is_decided = !self.selection.filter.is_some_and(|filter| filter.needs_whole_records());
         if is_decided && !self.selects(ConditionSet::EMPTY) {
             return;
         }

@@ -15,7 +15,7 @@ use super::evaluation::Evaluation;
 use super::field::{BatchValue, Extent};
 use super::role::Topic;
 use super::topic::Topics;
-use super::{Condition, ConditionSet, Conditions, Elements, Field, Filter, Tree, Unsearched};
+use super::{Condition, ConditionSet, Conditions, Elements, Field, Filter, RowData, RowKind, Tree, Unsearched};
 
 /// The conditions of a filter that differ between the rows of a message.
 #[derive(Debug, Clone, Copy, Default)]
@@ -41,6 +41,9 @@ pub struct RowBits {
     pub(super) counts: ConditionSet,
     /// On text. A record meets them if its own line has the text, or that of its message.
     words: ConditionSet,
+    /// On the fields that only batches have, and on those that only records have.
+    pub(super) only_of_batch: ConditionSet,
+    pub(super) only_of_record: ConditionSet,
 }
 
 impl RowBits {
@@ -59,7 +62,9 @@ impl RowBits {
             headers: if headers.has_several() { headers } else { ConditionSet::EMPTY },
             around: on_fields.without(only_in_batches).union(filter.binding.counts),
             counts: filter.binding.counts,
-            words: if filter.is_for_records { filter.conditions_on(&Field::Line) } else { ConditionSet::EMPTY },
+            words: if filter.rows.has_records() { filter.conditions_on(&Field::Line) } else { ConditionSet::EMPTY },
+            only_of_batch: filter.conditions_on_rows(RowKind::Batches),
+            only_of_record: filter.conditions_on_rows(RowKind::Records),
         }
     }
 
@@ -74,7 +79,8 @@ impl RowBits {
         if message.layout.body.is_some_and(Plan::has_records) {
             return self;
         }
-        Self { place: self.place, around: self.located(), counts: self.counts, ..Self::default() }
+        let Self { place, counts, only_of_batch, only_of_record, .. } = self;
+        Self { place, around: self.located(), counts, only_of_batch, only_of_record, ..Self::default() }
     }
 
     /// The conditions whose elements the rows of any message may ask for.
@@ -84,7 +90,8 @@ impl RowBits {
 
     /// The conditions on values that each record has for itself, or from its batch.
     fn of_records(self) -> ConditionSet {
-        self.batch.union(self.offset).union(self.error).union(self.contents)
+        let of_messages_too = self.batch.union(self.offset).union(self.error).union(self.contents);
+        of_messages_too.union(self.only_of_batch).union(self.only_of_record)
     }
 
     /// Whether some records of a partition may match, and others not.
@@ -139,8 +146,8 @@ pub struct RowValues<'v> {
     pub contents: ConditionSet,
     /// Which of its headers meet them.
     pub headers: Option<&'v Elements>,
-    /// The result of `RowFilter::words_in`.
-    pub words: ConditionSet,
+    /// The results of `RowFilter::words_in` and `RowFilter::met_by`.
+    pub met: ConditionSet,
 }
 
 impl<'v> RowValues<'v> {
@@ -199,7 +206,7 @@ impl<'f> RowFilter<'f> {
     pub(super) fn report(&self, reason: Unsearched) {
         if let Some(unsearched) = self.unsearched
             && self.decided.is_none()
-            && (!self.bits.contents.is_empty() || self.searches_records())
+            && (!self.bits.contents.is_empty() || self.needs_whole_records())
         {
             unsearched.set(Some(reason));
         }
@@ -229,6 +236,21 @@ impl<'f> RowFilter<'f> {
     /// Whether the text of each record has to be searched.
     pub(crate) fn searches_records(&self) -> bool {
         !self.open_words().is_empty()
+    }
+
+    /// Whether each record has to be copied and decoded before it can be judged.
+    pub(crate) fn needs_whole_records(&self) -> bool {
+        self.searches_records() || !self.bits.only_of_record.is_empty()
+    }
+
+    /// Whether records can only be judged at the end of their batch. Only then are its counts known.
+    pub(super) fn waits_for_batches(&self) -> bool {
+        self.filter.is_some_and(|(filter, _)| filter.rows == RowKind::Batches) && !self.bits.only_of_batch.is_empty()
+    }
+
+    /// Those of some conditions on the fields of batches and records that a row meets.
+    pub(super) fn met_by(&self, conditions: ConditionSet, row: &RowData<'_, '_>) -> ConditionSet {
+        self.filter.map_or(ConditionSet::EMPTY, |(filter, _)| filter.met_by_row(conditions, row))
     }
 
     /// The conditions on text that a record meets. Its `text` is only made if it is needed.
@@ -293,7 +315,7 @@ impl<'f> RowFilter<'f> {
             Extent::Partition => number(condition, row.partition),
             Extent::Batch(BatchValue::Codec) => number(condition, row.codec),
             Extent::Batch(BatchValue::ProducerId) => number(condition, row.producer),
-            Extent::Client | Extent::Connection | Extent::Message | Extent::Entity => false,
+            Extent::Client | Extent::Connection | Extent::Message | Extent::Entity | Extent::Row(_) => false,
             Extent::AnyElement if condition.field == Field::Error => number(condition, row.error),
             // The other conditions on records and elements are in `row.contents` and `self.partitions`.
             Extent::Record | Extent::AnyElement => {
@@ -301,7 +323,7 @@ impl<'f> RowFilter<'f> {
             }
         });
         let evaluated = self.bits.place.union(self.bits.of_records()).union(self.open_words());
-        let met = met.union(row.contents.intersection(self.bits.contents)).union(row.words);
+        let met = met.union(row.contents.intersection(self.bits.contents)).union(row.met);
         Conditions { evaluated, met: met.intersection(evaluated) }
     }
 

@@ -13,7 +13,7 @@ impl Filter {
     pub fn conditions_of_side(&self, side: Side) -> Conditions {
         let on_side = self.conditions_on(&Field::Side);
         let accepting = self.select(|condition| condition.accepts_number((side == Side::Response).into()));
-        let absent = if side == Side::Request { self.only_in_responses } else { ConditionSet::EMPTY };
+        let absent = if side == Side::Request { self.only_in_responses } else { self.only_in_requests };
         Conditions { evaluated: on_side.union(absent), met: on_side.intersection(accepting) }
     }
 

@@ -115,7 +115,7 @@ impl TimeRange {
 }
 
 /// Parses `18:49`, `18:49:31` or `18:49:31.25` into nanoseconds since midnight and the length of the last unit.
-fn time_of_day(text: &str) -> Option<(i64, i64)> {
+pub(super) fn time_of_day(text: &str) -> Option<(i64, i64)> {
     let mut parts = text.splitn(3, ':');
     let mut unit = |limit: i64| parts.next()?.parse::<i64>().ok().filter(|value| (0..limit).contains(value));
     let start = (unit(24)? * 60 + unit(60)?) * 60 * Time::SECOND;

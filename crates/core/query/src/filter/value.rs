@@ -11,7 +11,7 @@ use regex::bytes::{Regex, RegexBuilder};
 use uuid::fmt::Hyphenated;
 
 use super::Operator;
-use super::comparison::Literal;
+use super::comparison::{Literal, Period};
 use super::field::{FieldType, SASL_TOKEN, UNKNOWN};
 use super::time::TimeRange;
 use crate::zone::Zone;
@@ -24,6 +24,8 @@ pub enum Value {
     /// All numbers from the first to the second.
     Range(i64, i64),
     Time(TimeRange),
+    /// A date or time that is compared with those in records.
+    Date(Box<Period>),
     Text(Pattern),
     /// Follows the same literal as text, because a name can look like an id.
     TopicId(TopicId),
@@ -81,9 +83,10 @@ impl FieldType {
     /// Whether its values can be compared in this way.
     pub(super) fn allows(self, operator: Operator) -> bool {
         let (is_ordered, has_text) = match self {
-            Self::Flag | Self::Side | Self::Address | Self::Host => (false, false),
-            Self::Text | Self::Topic | Self::Api => (false, true),
+            Self::Flag | Self::Side | Self::Address | Self::Host | Self::Headers => (false, false),
+            Self::Text | Self::Topic | Self::Api | Self::Bytes => (false, true),
             Self::Number
+            | Self::Count
             | Self::Port
             | Self::Size
             | Self::Duration
@@ -180,8 +183,9 @@ pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Name
         FieldType::Any | FieldType::Integer | FieldType::Datum if operator == Operator::Equal && text == NULL => {
             Ok(vec![Value::Null])
         }
+        FieldType::Datum => in_record(text, operator, names.zone),
         // The parser asks the schemas what else the field can hold.
-        FieldType::Any | FieldType::Integer | FieldType::Datum => {
+        FieldType::Any | FieldType::Integer | FieldType::Bytes | FieldType::Headers => {
             Ok(vec![Value::Any(Pattern::parse(text, operator, false)?, integer(text))])
         }
         // Numbers are milliseconds, however many digits they have.
@@ -193,7 +197,7 @@ pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Name
             let time = DURATIONS.parse(text, None).map(|time| Value::Number(time / Time::MILLISECOND));
             one(number().or(time), "expected milliseconds, or a duration such as 2s")
         }
-        FieldType::Number => one(number(), "expected a number"),
+        FieldType::Number | FieldType::Count => one(number(), "expected a number"),
         FieldType::Size => {
             one(SIZES.parse(text, Some(1)).map(Value::Number).or(number()), "expected a size such as 500 or 20kB")
         }
@@ -253,6 +257,23 @@ pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Name
             })
         }
         FieldType::Flag => Err("expected true or false".to_owned()),
+    }
+}
+
+/// What a literal stands for in a key, a value or a header.
+fn in_record(text: &str, operator: Operator, zone: &Zone) -> Result<Vec<Value>, String> {
+    let number = integer(text);
+    let plain = Value::Any(Pattern::parse(text, operator, false)?, number);
+    let date = Period::parse(text, zone).map(|period| Value::Date(Box::new(period)));
+    match date {
+        // A year is a number too, but no date equals a number.
+        Some(date) if operator.is_ordering() && number.is_some() => Ok(vec![plain, date]),
+        Some(date) if operator.is_ordering() => Ok(vec![date]),
+        Some(date) if operator == Operator::Equal && number.is_none() => Ok(vec![plain, date]),
+        None if operator.is_ordering() && Period::is_meant_by(text) => {
+            Err("expected a date such as 2026-11-29 or 2026-11-29T18:49:31Z".to_owned())
+        }
+        _ => Ok(vec![plain]),
     }
 }
 

@@ -35,7 +35,6 @@ pub struct Names {
 #[derive(Debug, Default)]
 struct Shared {
     uses_host_names: AtomicBool,
-    captures: AtomicUsize,
     hosts: AtomicUsize,
     interfaces: AtomicUsize,
     topics: AtomicUsize,
@@ -47,6 +46,8 @@ struct Shared {
 
 #[derive(Debug, Default)]
 struct Tables {
+    /// In the order of their numbers.
+    captures: Vec<Arc<str>>,
     /// In order of appearance, from 1.
     hosts: HashMap<IpAddr, (usize, Arc<str>)>,
     interfaces: Vec<Arc<Interface>>,
@@ -170,9 +171,14 @@ impl Names {
         self.shared.extras.fetch_or(extras.0, Ordering::Relaxed);
     }
 
-    /// Counts a capture whose names will be added.
-    pub(super) fn add_capture(&self) {
-        self.shared.captures.fetch_add(1, Ordering::Relaxed);
+    /// The name of the capture with this number.
+    pub fn capture(&self, number: u16) -> Option<Arc<str>> {
+        self.shared.names.read().unwrap_or_else(PoisonError::into_inner).captures.get(usize::from(number)).cloned()
+    }
+
+    /// Adds the next capture, before the names in it.
+    pub(super) fn add_capture(&self, name: &str) {
+        self.shared.names.write().unwrap_or_else(PoisonError::into_inner).captures.push(name.into());
     }
 
     /// Whether host names are stored.
@@ -211,10 +217,10 @@ impl Names {
         };
         let (name, description) = (text(name), text(description));
         let number = (name.is_empty() && description.is_empty()).then_some(number);
-        let has_others = self.shared.captures.load(Ordering::Relaxed) > 1;
+        let mut tables = self.shared.names.write().unwrap_or_else(PoisonError::into_inner);
+        let has_others = tables.captures.len() > 1;
         let capture = number.filter(|_| has_others).map(|_| capture.clone());
         let interface = Arc::new(Interface { name, description, number, capture });
-        let mut tables = self.shared.names.write().unwrap_or_else(PoisonError::into_inner);
         // Interfaces without names are all different.
         if let Some(same) = tables.numbers.get(&interface).filter(|_| number.is_none()) {
             return *same;

@@ -86,7 +86,7 @@ impl<R: Read> CaptureReader<R> {
     /// Stores host and interface names of the file in `names`. `capture` is the name of the file itself.
     #[must_use]
     pub(crate) fn with_names(mut self, names: Names, capture: &str) -> Self {
-        names.add_capture();
+        names.add_capture(capture);
         if let Format::PcapNg(pcapng) = &mut self.format {
             pcapng.use_names(names, capture);
         }

@@ -8,6 +8,7 @@ use kafkascope_pipeline::{LARGE, Part};
 use kafkascope_query::exchange::{Exchange, Listed};
 
 use super::Summarized;
+use crate::format::FormatOptions;
 use crate::tables::{CellRef, Rows, Source, StoredCell, TableLayout, TableWriter};
 
 pub(super) struct ExchangeTable {
@@ -18,20 +19,8 @@ pub(super) struct ExchangeTable {
 }
 
 impl ExchangeTable {
-    pub(super) fn new(layout: Arc<TableLayout>, jobs: NonZeroUsize) -> io::Result<Self> {
-        Ok(Self { writer: TableWriter::new(Arc::clone(&layout), jobs)?, layout, rows: Rows::default() })
-    }
-
-    /// Whether an exchange meets the conditions on its columns.
-    pub(super) fn selects(&self, exchange: &Exchange<Summarized>) -> bool {
-        let Some(conditions) = &self.layout.conditions else { return true };
-        conditions.accept(|position| {
-            let cell = conditions
-                .columns
-                .get(position)
-                .map(|column| cell(exchange, self.layout.columns.len() + position, column.source));
-            cell.map_or(CellRef::Null, StoredCell::into_plain)
-        })
+    pub(super) fn new(layout: Arc<TableLayout>, jobs: NonZeroUsize, options: &FormatOptions<'_>) -> io::Result<Self> {
+        Ok(Self { writer: TableWriter::new(Arc::clone(&layout), jobs, options)?, layout, rows: Rows::default() })
     }
 
     pub(super) fn item(&mut self, item: &Listed<Summarized>, out: &mut dyn Write) -> io::Result<()> {
@@ -52,17 +41,12 @@ impl ExchangeTable {
 /// A value of an exchange, by the number of its column. Where both messages have one, it is that of the request.
 #[inline]
 fn cell(exchange: &Exchange<Summarized>, number: usize, source: Source) -> StoredCell<'_> {
-    StoredCell::Plain(match source {
-        Source::Outcome if exchange.request.is_none() => CellRef::Text(exchange.instead_of_request().into()),
-        Source::Outcome => CellRef::Text(exchange.outcome.name().into()),
-        Source::Exchange(get) => CellRef::Flag(get(exchange.facts())),
-        Source::Resends => exchange.resends.map_or(CellRef::Null, |resend| CellRef::count(resend.request)),
-        _ => {
-            let own = exchange.request().map_or(StoredCell::Plain(CellRef::Null), |request| request.cells.get(number));
-            return match (own, exchange.response()) {
-                (StoredCell::Plain(CellRef::Null | CellRef::Texts([])), Some(response)) => response.cells.get(number),
-                (own, _) => own,
-            };
-        }
-    })
+    if let Source::Exchange(get) = source {
+        return StoredCell::Plain(get(exchange.facts()));
+    }
+    let own = exchange.request().map_or(StoredCell::Plain(CellRef::Null), |request| request.cells.get(number));
+    match (own, exchange.response()) {
+        (StoredCell::Plain(CellRef::Null | CellRef::Texts([])), Some(response)) => response.cells.get(number),
+        (own, _) => own,
+    }
 }

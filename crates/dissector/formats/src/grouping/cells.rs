@@ -23,7 +23,9 @@ pub(super) struct Cells {
     twofold: u64,
     /// The fields that list each value only once, as bits.
     pub(super) distinct: u64,
-    /// The values that these have so far, with their field.
+    /// The fields in whose texts a comma is escaped, because it also separates their values.
+    pub(super) escapes_commas: u64,
+    /// The values that the distinct fields have so far, with their field.
     listed: HashSet<(usize, Vec<u8>)>,
     /// Length from which on a text gets no more values.
     limit: usize,
@@ -36,7 +38,18 @@ impl Cells {
     pub(super) fn new(count: usize, twofold: u64, limit: usize, zone: Zone) -> Self {
         let texts = vec![String::new(); count];
         let listed = HashSet::default();
-        Self { texts, typed: None, filled: 0, twofold, distinct: 0, listed, limit, zone, separator: ',' }
+        Self {
+            texts,
+            typed: None,
+            filled: 0,
+            twofold,
+            distinct: 0,
+            escapes_commas: 0,
+            listed,
+            limit,
+            zone,
+            separator: ',',
+        }
     }
 
     pub(super) fn clear(&mut self) {
@@ -83,7 +96,13 @@ impl Cells {
             Atom::Time(microseconds) => {
                 self.zone.write(text, Time::from_nanoseconds(microseconds.saturating_mul(1000)));
             }
-            Atom::Text(bytes) => escape(text, bytes.get(..self.limit).unwrap_or(bytes)),
+            Atom::Text(bytes) if self.escapes_commas & bit != 0 => {
+                for (position, piece) in bytes.split(|byte| *byte == b',').enumerate() {
+                    text.push_str(if position > 0 { r"\," } else { "" });
+                    escape_cell(text, piece);
+                }
+            }
+            Atom::Text(bytes) => escape_cell(text, bytes.get(..self.limit).unwrap_or(bytes)),
             Atom::Topic(mention) => text.push_str(&mention.text()),
             Atom::Address(address, Some(port)) => _ = write!(text, "{}", SocketAddr::new(address, port)),
             Atom::Address(address, None) => _ = write!(text, "{address}"),
@@ -92,7 +111,7 @@ impl Cells {
 }
 
 /// Cells have no quotes around them, so those in JSON stay as they are.
-fn escape(out: &mut String, bytes: &[u8]) {
+pub(crate) fn escape_cell(out: &mut String, bytes: &[u8]) {
     let quoted = display_text(bytes);
     out.push_str(&quoted.get(1..quoted.len() - 1).unwrap_or_default().replace("\\\"", "\""));
 }

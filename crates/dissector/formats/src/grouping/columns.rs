@@ -7,7 +7,7 @@ use kafkascope_document::Cell;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::repair::Repairer;
-use kafkascope_query::filter::{Extent, Field, Getter, lookup, record};
+use kafkascope_query::filter::{Extent, Field, Getter, RowKind, Source, lookup, record};
 use kafkascope_query::row::RowBuilder;
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::Message;
@@ -28,6 +28,8 @@ pub struct FieldColumns {
     grouping: Arc<Grouping>,
     /// The name of each column as typed, and its dimension. Several names can stand for one field.
     columns: Vec<(String, usize)>,
+    /// The dimensions that can have several values, as bits.
+    repeated: u64,
 }
 
 impl FieldColumns {
@@ -49,7 +51,13 @@ impl FieldColumns {
                 dimensions.push(new);
             }
         }
-        Ok(Self { grouping: Arc::new(Grouping { lists: true, ..Grouping::of(dimensions, catalog) }), columns })
+        let grouping = Arc::new(Grouping { lists: true, ..Grouping::of(dimensions, catalog) });
+        let mut all = Self { grouping, columns, repeated: 0 };
+        all.repeated = all.bits(|dimension| {
+            // Wireshark's fields keep the notation of tshark.
+            !matches!(dimension.field, Field::Wireshark(_)) && dimension.field.is_repeated(catalog)
+        });
+        Ok(all)
     }
 
     /// The field of each column.
@@ -73,8 +81,11 @@ impl FieldColumns {
 }
 
 fn dimension(name: &str, catalog: &Catalog) -> Result<Dimension, String> {
-    let (field, ty) = lookup::column(name, catalog)?;
-    let mut dimension = Dimension::of(field, ty)?;
+    let (field, ty) = lookup::column(RowKind::Messages, name, catalog)?;
+    if field.source() == Source::Exchange {
+        return Err(format!("{field} is a property of exchanges; use it with `kafkascope export --exchanges`"));
+    }
+    let mut dimension = Dimension::of(field, ty);
     match &dimension.field {
         // Other things than records have keys and values, too.
         Field::Path(path) if path.keys.len() == 1 => dimension.origin = Origin::Body,
@@ -135,6 +146,15 @@ impl<'p> FieldReader<'p> {
     #[must_use]
     pub(crate) fn with_record_check(mut self, check: Option<DecodeOptions<'p>>) -> Self {
         self.summaries = self.summaries.map(|(dimension, rows)| (dimension, Box::new(rows.with_record_check(check))));
+        self
+    }
+
+    /// Writes a comma in one of several values as `\,`.
+    #[must_use]
+    pub(crate) fn escaping_commas(mut self) -> Self {
+        if let Some(cells) = &mut self.nest.cells {
+            cells.escapes_commas = self.columns.repeated;
+        }
         self
     }
 

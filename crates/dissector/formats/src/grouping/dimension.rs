@@ -2,10 +2,11 @@
 
 use kafkascope_document::Heading;
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_protocol::select::FieldPath;
 use kafkascope_protocol::values::framing::RecordPart;
 use kafkascope_query::filter::datum::Target;
-use kafkascope_query::filter::{Extent, Field, FieldType, Getter, Source, find_field, lookup, record};
+use kafkascope_query::filter::{
+    Extent, Field, FieldType, Getter, JsonPath, RowKind, Source, find_field, find_field_of_records, lookup, record,
+};
 
 use super::inheritance::Giver;
 use super::measure::Measure;
@@ -62,6 +63,10 @@ pub(super) enum Origin {
     Offset,
     /// The size or age of a record, or one of its headers by name.
     Record,
+    /// A field that only batches or records have.
+    Row,
+    /// It is only known once the exchange has ended.
+    Exchange,
 }
 
 impl Grouping {
@@ -104,13 +109,27 @@ impl Grouping {
         let level = level_of(&dimensions);
         let targets = (0..).zip(&dimensions).filter_map(|(number, dimension)| Target::new(number, &dimension.field));
         let targets = targets.filter(Target::is_inside).collect();
-        let reads_records =
-            level == Level::Records || dimensions.iter().any(|dimension| dimension.field.is_in_contents(catalog));
+        let reads_records = level == Level::Records
+            || dimensions
+                .iter()
+                .any(|dimension| dimension.origin == Origin::Row || dimension.field.is_in_contents(catalog));
         Self { dimensions, measures: Vec::new(), level, sort: None, targets, reads_records, lists: false }
     }
 
     pub fn counts_records(&self) -> bool {
         self.level == Level::Records
+    }
+
+    /// Exchanges if it needs both of their messages, records if its filter selects those, and otherwise messages.
+    pub fn row_kind(&self) -> RowKind {
+        if self.has_origin(Origin::Exchange) {
+            return RowKind::Exchanges;
+        }
+        if self.counts_records() || self.has_origin(Origin::Row) { RowKind::Records } else { RowKind::Messages }
+    }
+
+    pub(super) fn has_origin(&self, origin: Origin) -> bool {
+        self.has(|dimension| dimension.origin == origin)
     }
 
     /// The fields that it groups by. An interval is [`Field::Time`].
@@ -148,6 +167,15 @@ impl Grouping {
     }
 }
 
+/// The rows whose field a name means. That of messages comes first, and a column precedes a path of the same name.
+fn rows_with(name: &str) -> RowKind {
+    if find_field(name).is_none() && find_field_of_records(name).is_some() {
+        RowKind::Records
+    } else {
+        RowKind::Messages
+    }
+}
+
 fn level_of(dimensions: &[Dimension]) -> Level {
     dimensions.iter().map(Dimension::level).max().unwrap_or(Level::Messages)
 }
@@ -166,24 +194,23 @@ impl Dimension {
             // Scripts read the results of these under the main name.
             "apikey" => (Field::Api, FieldType::Api),
             "latencyms" => (Field::Latency, FieldType::Duration),
-            _ => lookup::field(name, catalog)?,
+            _ => lookup::field(rows_with(name), name, catalog)?,
         };
         if field == Field::Summary {
             return Err("summaries hardly repeat; to count what does, use `kafkascope list --fold`".to_owned());
         }
-        let mut dimension = Self::of(field, ty)?;
+        let mut dimension = Self::of(field, ty);
         if let Some(form) = find_field(name).filter(|info| info.ty == ty && info.field.to_string() != info.name) {
             form.name.clone_into(&mut dimension.name);
         }
         Ok(dimension)
     }
 
-    pub(super) fn of(field: Field, ty: FieldType) -> Result<Self, String> {
+    pub(super) fn of(field: Field, ty: FieldType) -> Self {
         let origin = match field.getter() {
-            Getter::Exchange(_) => {
-                return Err(format!("{field} is a property of exchanges; filter `kafkascope list --exchanges` by it"));
-            }
-            Getter::Envelope(_) => Origin::Envelope,
+            Getter::Exchange(_) => Origin::Exchange,
+            Getter::Row(_) => Origin::Row,
+            Getter::Envelope(_) | Getter::Whole(_) => Origin::Envelope,
             Getter::Wireshark(_) if field.source() == Source::Envelope => Origin::Envelope,
             Getter::Record(_) => Origin::Record,
             Getter::Path(path) => Origin::of_path(path),
@@ -199,15 +226,15 @@ impl Dimension {
         };
         // Rows have a column `records` of their own.
         let name = if field.to_string() == "records" { "records_per_message".to_owned() } else { field.to_string() };
-        Ok(Self::new(&name, field, ty, origin))
+        Self::new(&name, field, ty, origin)
     }
 
     fn level(&self) -> Level {
         match self.field.extent() {
             Extent::Client | Extent::Connection | Extent::Message | Extent::Entity => Level::Messages,
-            Extent::Topic | Extent::Partition | Extent::Batch(_) => Level::Batches,
+            Extent::Topic | Extent::Partition | Extent::Batch(_) | Extent::Row(RowKind::Batches) => Level::Batches,
             Extent::AnyElement if self.origin == Origin::Body => Level::Messages,
-            Extent::AnyElement | Extent::Record => Level::Records,
+            Extent::AnyElement | Extent::Record | Extent::Row(_) => Level::Records,
         }
     }
 
@@ -217,7 +244,7 @@ impl Dimension {
 }
 
 impl Origin {
-    fn of_path(path: &FieldPath) -> Self {
+    fn of_path(path: &JsonPath) -> Self {
         if let Some((part, inner)) = record::split_path(path) {
             return if inner.is_empty() { Self::Part(part) } else { Self::Inside };
         }

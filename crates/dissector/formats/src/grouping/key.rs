@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use base16ct::HexDisplay;
 use foldhash::quality::FixedState;
-use kafkascope_document::Cell;
+use kafkascope_document::{Cell, CellRef};
 use kafkascope_protocol::datum::Scalar;
 
 use super::topic::Mention;
@@ -119,6 +119,25 @@ impl<'a> From<Scalar<'a>> for Atom<'a> {
             | Scalar::Base64(text)
             | Scalar::Formatted(text, _)
             | Scalar::Bytes(text) => Self::Text(text),
+        }
+    }
+}
+
+impl<'a> From<&'a CellRef<'_>> for Atom<'a> {
+    fn from(cell: &'a CellRef<'_>) -> Self {
+        match *cell {
+            CellRef::Flag(flag) => Self::Flag(flag),
+            CellRef::Int(number) => Self::Int(number),
+            CellRef::Float(number) => Self::Float(number),
+            CellRef::Size(bytes) => Self::Size(bytes.cast_signed()),
+            CellRef::Duration(nanoseconds) => Self::Duration(nanoseconds),
+            CellRef::Time(microseconds) => Self::Time(microseconds),
+            CellRef::Text(ref text) => Self::text(text),
+            CellRef::Bytes(bytes) => Self::Text(bytes),
+            // A field with several values is grouped by each of them, and never read as one cell.
+            CellRef::Null | CellRef::Texts(_) | CellRef::Names(_) | CellRef::Headers(_) | CellRef::List(_) => {
+                Self::Null
+            }
         }
     }
 }

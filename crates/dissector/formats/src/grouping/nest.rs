@@ -93,6 +93,14 @@ impl Nest {
         }
     }
 
+    /// Like [`Nest::set`], for the bytes that [`Atom::write`] has written.
+    pub(super) fn set_encoded(&mut self, dimension: usize, value: &[u8]) {
+        if let Some(slot @ 0) = self.open.last_mut().and_then(|node| node.own.slots.get_mut(dimension)) {
+            *slot = u32::try_from(self.values.len()).unwrap_or(0);
+            self.values.extend_from_slice(value);
+        }
+    }
+
     /// Like [`Nest::set`], for a value that other messages may inherit.
     pub(super) fn set_inherited(&mut self, dimension: usize, atom: Atom<'_>) {
         self.set(dimension, atom);

@@ -1,12 +1,17 @@
 //! What worker threads pass on of consecutive messages.
 
+use kafkascope_base::time::Time;
 use kafkascope_pipeline::Part;
+use kafkascope_query::exchange::Link;
+use kafkascope_traffic::conversation::Unanswered;
 
 #[derive(Debug, Default)]
 pub struct GroupingPart {
     /// Each with the end of its key, which is empty for some.
     items: Vec<(Item, usize)>,
     keys: Vec<u8>,
+    /// One for each [`Item::End`].
+    pub(super) links: Vec<Link>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -17,7 +22,9 @@ pub(super) enum Item {
     /// The values that a request passes on to its response and its connection.
     Inherited,
     /// By the number of the request.
-    Unanswered(u64),
+    Unanswered(u64, Unanswered, Time),
+    /// The message has no more entries. It only follows if the grouping needs exchanges.
+    End,
     /// By the number of the connection.
     Closed(u64),
 }
@@ -61,6 +68,11 @@ impl GroupingPart {
         self.items.push((item, self.keys.len()));
     }
 
+    pub(super) fn push_link(&mut self, link: Link) {
+        self.links.push(link);
+        self.push(Item::End, []);
+    }
+
     pub(super) fn drain(&mut self, mut add: impl FnMut(&Item, &[u8])) {
         let mut start = 0;
         for (item, end) in &self.items {
@@ -73,6 +85,6 @@ impl GroupingPart {
 
 impl Part for GroupingPart {
     fn size(&self) -> usize {
-        size_of_val(&*self.items) + self.keys.len()
+        size_of_val(&*self.items) + self.keys.len() + size_of_val(&*self.links)
     }
 }

@@ -4,7 +4,9 @@ mod envelope;
 mod fields;
 mod listing;
 mod records;
+mod rows;
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use kafkascope_pipeline::{LARGE, Part, Renderer, Rows};
@@ -14,13 +16,15 @@ use kafkascope_protocol::dissect::{
 };
 use kafkascope_protocol::protocol::{self, Plan, Side};
 use kafkascope_protocol::repair::Repairer;
-use kafkascope_query::filter::datum::Receiver;
+use kafkascope_query::exchange::LinkReader;
+use kafkascope_query::filter::datum::{Receiver, Target};
 use kafkascope_query::filter::{Cursor, Field};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Event, Message};
 
 use self::fields::CoordinatorLookup;
 pub(super) use self::listing::list;
 use self::records::{OpenBatch, Selected};
+use self::rows::RowValues;
 use super::dimension::{Dimension, Grouping, Level, Origin};
 use super::key::Atom;
 use super::nest::Nest;
@@ -36,22 +40,17 @@ pub struct GroupingRenderer<'g, 'p> {
     counts_forwarded: bool,
     nest: Nest,
     repairer: Repairer,
+    /// Set if messages have to be joined to exchanges.
+    links: Option<LinkReader<'p>>,
 }
 
 impl<'g, 'p> GroupingRenderer<'g, 'p> {
     pub(super) fn new(grouping: &'g Grouping, decoding: DecodeOptions<'p>, counts_forwarded: bool) -> Self {
-        Self { grouping, decoding, counts_forwarded, nest: Nest::default(), repairer: Repairer::default() }
+        let links = grouping.has_origin(Origin::Exchange).then(|| LinkReader::new(true));
+        Self { grouping, decoding, counts_forwarded, nest: Nest::default(), repairer: Repairer::default(), links }
     }
-}
 
-type Flush<'f> = &'f mut dyn FnMut(&mut GroupingPart);
-
-impl<'p> Renderer<'p> for GroupingRenderer<'_, 'p> {
-    type Part = GroupingPart;
-
-    const SEARCHES_REPAIRS: bool = true;
-
-    fn message(
+    fn add_entries(
         &mut self,
         message: &Message<'_, 'p>,
         rows: Rows<'_>,
@@ -93,14 +92,39 @@ impl<'p> Renderer<'p> for GroupingRenderer<'_, 'p> {
         let options = DecodeOptions { internal_only: !reads_records, ..self.decoding.with_topics(message.topics) };
         let mut reader = Reader::new(grouping, (message, rows), options, &mut self.nest, (part, flush));
         reader.selected = selected;
+        if may_count && grouping.has_origin(Origin::Row) {
+            reader.row_values = Some(RowValues::read(grouping, message, rows.history, self.decoding));
+        }
         let mut reader = reader.read_trusted(&mut self.repairer, Reader::group_envelope);
         reader.finish();
         if may_count { reader.faults } else { FaultSummary::default() }
     }
+}
+
+type Flush<'f> = &'f mut dyn FnMut(&mut GroupingPart);
+
+impl<'p> Renderer<'p> for GroupingRenderer<'_, 'p> {
+    type Part = GroupingPart;
+
+    const SEARCHES_REPAIRS: bool = true;
+
+    fn message(
+        &mut self,
+        message: &Message<'_, 'p>,
+        rows: Rows<'_>,
+        part: &mut GroupingPart,
+        flush: Flush<'_>,
+    ) -> FaultSummary {
+        let faults = self.add_entries(message, rows, part, flush);
+        if let Some(links) = &mut self.links {
+            part.push_link(links.read(message));
+        }
+        faults
+    }
 
     fn event(&mut self, event: &Event, part: &mut GroupingPart) {
         match *event {
-            Event::Unanswered(request, ..) => part.push(Item::Unanswered(request), []),
+            Event::Unanswered(request, reason, time) => part.push(Item::Unanswered(request, reason, time), []),
             Event::Connection(ConnectionEvent {
                 connection: Some(id),
                 kind: ConnectionEventKind::Closed { .. },
@@ -147,6 +171,9 @@ struct Reader<'r, 'p> {
     /// The filter may reject some partitions of the message.
     selects: bool,
     selected: Option<Selected>,
+    row_values: Option<RowValues>,
+    /// The targets of the grouping that the message can have.
+    targets: Cow<'r, [Target]>,
     takes_plain_records: bool,
     cursor: Cursor<'p>,
     /// The number of open payloads.
@@ -181,6 +208,11 @@ impl<'r, 'p> Reader<'r, 'p> {
         let has_records = message.layout.body.is_some_and(Plan::has_records);
         let reads_fields =
             grouping.lists || grouping.has(|dimension| matches!(dimension.origin, Origin::Body | Origin::Inside));
+        let is_in_message = |target: &Target| message.layout.body.is_none_or(|body| target.is_in(body));
+        let mut targets = Cow::Borrowed(grouping.targets.as_slice());
+        if !targets.iter().all(is_in_message) {
+            targets.to_mut().retain(is_in_message);
+        }
         nest.start();
         Self {
             grouping,
@@ -193,6 +225,8 @@ impl<'r, 'p> Reader<'r, 'p> {
             interest: if has_records || selects || reads_fields { Interest::All } else { Interest::Errors },
             selects,
             selected: None,
+            row_values: None,
+            targets,
             takes_plain_records: !grouping.lists && !grouping.has(Dimension::needs_fields_of_records),
             cursor: Cursor::default(),
             payloads: 0,
@@ -221,9 +255,9 @@ impl<'r, 'p> Reader<'r, 'p> {
         let diagnosis = repairer.diagnose(self.options, &message.layout, message.frame);
         let Some(trusted) = diagnosis.and_then(|diagnosis| message.before_misread(&diagnosis)) else { return self };
 
-        let Self { grouping, rows, options, nest, part, flush, selected, faults, .. } = self;
+        let Self { grouping, rows, options, nest, part, flush, selected, row_values, faults, .. } = self;
         let mut reader =
-            Self { selected, faults, ..Self::new(grouping, (message, rows), options, nest, (part, flush)) };
+            Self { selected, row_values, faults, ..Self::new(grouping, (message, rows), options, nest, (part, flush)) };
         read_envelope(&mut reader);
         dissect::<dyn Visitor>(&trusted.layout, trusted.frame, &mut reader);
         reader
@@ -268,10 +302,11 @@ impl<'r, 'p> Reader<'r, 'p> {
     fn drain(&mut self) {
         self.has_drained = true;
         let is_match = self.rows.is_match;
+        let counts_only_batches = self.grouping.has_origin(Origin::Row);
         self.nest.drain(|entry, values| {
             let is_unit = match self.grouping.level {
                 Level::Messages => is_match,
-                Level::Batches => true,
+                Level::Batches => !counts_only_batches || entry.load.batch_bytes > 0 || entry.load.record.is_some(),
                 Level::Records => entry.load.record.is_some(),
             };
             if is_unit && entry.is_selected.unwrap_or(is_match) {

@@ -124,7 +124,8 @@ impl<'g> Table<'g> {
                     self.introductions.insert(self.message.connection, completed.into());
                 }
             }
-            Item::Unanswered(request) => drop(self.requests.remove(request)),
+            Item::Unanswered(request, ..) => drop(self.requests.remove(request)),
+            Item::End => {}
             Item::Closed(connection) => {
                 self.introductions.remove(connection);
                 for key in self.open.as_mut().and_then(|open| open.remove(connection)).into_iter().flatten() {

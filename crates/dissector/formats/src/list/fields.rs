@@ -1,7 +1,7 @@
 //! `list --fields`: one line per message, with the values of any fields of filters.
 //!
 //! Codes are printed by their names, except `acks`, and an array of structs by its length. In a list of values, a null
-//! keeps its place, and commas in a text aren't escaped. Wireshark's fields have tshark's notation, with codes as
+//! keeps its place, and a comma in a text is `\,`. Wireshark's fields have tshark's notation, with codes as
 //! numbers and keys and values in hex, but `frame.time` is like `time`.
 
 use std::io::{self, Write};
@@ -28,7 +28,8 @@ pub fn write<'p>(
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
-    let aligner = options.width.map(|_| Aligner::new(columns.names().map(|name| (kind(name), 0)).collect(), options));
+    let aligner =
+        options.width.map(|_| Aligner::new(columns.names().map(|name| (column_kind(name), 0)).collect(), options));
     let mut report = FieldsReport {
         columns,
         options,
@@ -70,10 +71,10 @@ pub(crate) fn note_on_empty<'n>(columns: impl Iterator<Item = (&'n str, Option<&
 
 /// Whether a field has the contents of records, whose beginnings say most. The others have names and numbers.
 pub fn has_contents(field: &str) -> bool {
-    matches!(field.rsplit('.').next(), Some("value" | "summary"))
+    matches!(field.rsplit('.').next(), Some("value" | "summary" | "body" | "hex"))
 }
 
-fn kind(field: &str) -> Column {
+pub(crate) fn column_kind(field: &str) -> Column {
     if has_contents(field) { Column::Text } else { Column::Name }
 }
 
@@ -136,7 +137,7 @@ impl<'p> Report<'p> for FieldsReport<'_, 'p> {
     fn renderer(&self) -> Self::Renderer {
         let reader =
             FieldReader::new(self.columns, self.options.decoding, (self.start, &self.options.zone), usize::MAX);
-        FieldsRenderer(reader.with_record_check(self.record_check))
+        FieldsRenderer(reader.escaping_commas().with_record_check(self.record_check))
     }
 
     fn merge(&mut self, part: &mut Lines) -> io::Result<()> {

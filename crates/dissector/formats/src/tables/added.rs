@@ -3,11 +3,11 @@
 use kafkascope_document::{Cell, CellRef, ColumnType};
 use kafkascope_protocol::dissect::DecodedValue;
 use kafkascope_protocol::values::framing::RecordPart;
+use kafkascope_query::filter::datum::json_at;
 use kafkascope_query::records::Record;
 
+use super::TableFormat;
 use super::json_column::JsonColumn;
-use super::row::milliseconds;
-use super::{TableFormat, json_path};
 use crate::grouping::{FieldReader, hex};
 use crate::rows;
 
@@ -32,8 +32,8 @@ pub(crate) enum AddedValue {
 pub(super) enum InRecord {
     /// The value of the first header with this name.
     Header(Box<str>),
-    /// A path into the key or value, which is JSON or has a schema.
-    Path(RecordPart, Vec<String>),
+    /// A path into the key or value, which is JSON or has a schema. Each name follows a dot.
+    Path(RecordPart, String),
 }
 
 impl Added {
@@ -49,11 +49,17 @@ impl Added {
             // A column of Parquet has one type.
             [value] if ty != ColumnType::Text || !format.is_binary() => AddedValue::One(value.clone()),
             values => {
-                let texts: Vec<String> = values.iter().map(|value| rows::plain(&value.into(), str::to_owned)).collect();
+                let escape = if is_repeated { list_item } else { str::to_owned };
+                let texts: Vec<String> = values.iter().map(|value| rows::plain(&value.into(), escape)).collect();
                 AddedValue::One(Cell::text(&texts.join(",")))
             }
         }
     }
+}
+
+/// Escapes one of the values that commas separate.
+fn list_item(text: &str) -> String {
+    text.replace('\\', r"\\").replace(',', r"\,")
 }
 
 impl AddedValue {
@@ -62,7 +68,7 @@ impl AddedValue {
     pub(super) fn cell(&self) -> CellRef<'_> {
         match self {
             Self::One(Cell::Size(bytes)) => CellRef::count(*bytes),
-            Self::One(Cell::Duration(nanoseconds)) => milliseconds(*nanoseconds),
+            Self::One(Cell::Duration(nanoseconds)) => CellRef::milliseconds(*nanoseconds),
             Self::One(cell) => cell.into(),
             Self::List(cells) => CellRef::List(cells),
         }
@@ -103,8 +109,8 @@ impl InRecord {
     /// The value as JSON.
     fn find(&self, record: &Record) -> Option<String> {
         let (plain, decoded, path) = match self {
-            Self::Path(RecordPart::Key, path) => (&record.key, record.key_decoded.whole(), path.as_slice()),
-            Self::Path(RecordPart::Value, path) => (&record.value, record.value_decoded.whole(), path.as_slice()),
+            Self::Path(RecordPart::Key, path) => (&record.key, record.key_decoded.whole(), path),
+            Self::Path(RecordPart::Value, path) => (&record.value, record.value_decoded.whole(), path),
             Self::Header(name) => {
                 let (position, header) = record.headers.iter().enumerate().find(|(_, header)| *header.key == **name)?;
                 let decoded = record.headers_decoded.iter().find(|(of, _)| *of == position);
@@ -120,6 +126,6 @@ impl InRecord {
             Some(DecodedValue::Json(json)) => json,
             _ => plain.as_text()?,
         };
-        json_path::find(json.as_bytes(), path)
+        json_at(json, path)
     }
 }

@@ -59,7 +59,7 @@ pub(super) fn note_on_changes(changed: &ChangedCells, layout: &TableLayout) -> O
 
 /// The column that has the exact values of the one with this number, if there is any.
 fn bytes_column(number: usize, layout: &TableLayout) -> Option<&'static str> {
-    match (layout.table, layout.own_name(layout.columns.get(number)?)?.as_str()) {
+    match (layout.table, layout.own_name(&layout.columns.get(number)?.name)?) {
         (Table::Records, "key") => Some("key_bytes"),
         (Table::Records, "value") => Some("value_bytes"),
         _ => None,

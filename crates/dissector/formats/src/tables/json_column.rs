@@ -5,16 +5,16 @@ use std::sync::Arc;
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_document::Cell;
 use kafkascope_protocol::protocol::{Catalog, Side};
-use kafkascope_protocol::select::FieldPath;
-use kafkascope_query::filter::is_known_path;
+use kafkascope_query::filter::datum::json_at;
+use kafkascope_query::filter::{JsonPath, is_known_path};
 
-use super::json_path;
 use super::schema::Table;
 
 /// A field of the message, by its path in the JSON of `export`.
 #[derive(Debug, Clone)]
 pub(super) struct JsonColumn {
-    path: Vec<String>,
+    /// Each name follows a dot.
+    path: String,
     /// In the table of exchanges: which message has the field.
     pub(super) side: Option<Side>,
 }
@@ -80,10 +80,10 @@ impl JsonColumn {
         // Members that start with an underscore aren't in any schema.
         let is_schema_path = first == "body" && !rest.is_empty() && !rest.iter().any(|key| key.starts_with('_'));
         let keys = rest.iter().map(|key| key.as_str().into()).collect();
-        if is_schema_path && !is_known_path(&FieldPath { keys, ..FieldPath::default() }, catalog) {
+        if is_schema_path && !is_known_path(&JsonPath::from_root(keys), catalog) {
             return Err("no message has this field".to_owned());
         }
-        Ok(Self { path, side })
+        Ok(Self { path: format!(".{}", path.join(".")), side })
     }
 
     /// Whether a name can only be meant as such a path.
@@ -98,7 +98,7 @@ impl JsonColumn {
 
     /// Reads the field from a message in JSON. Text is returned as it is, everything else as JSON.
     pub(super) fn read(&self, json: &[u8]) -> Cell {
-        match json_path::find(json, &self.path) {
+        match simdutf8::basic::from_utf8(json).ok().and_then(|json| json_at(json, &self.path)) {
             None => Cell::Null,
             Some(json) if json == "null" => Cell::Null,
             Some(json) => Cell::Text(serde_json::from_str::<String>(&json).map_or_else(|_| json.into(), Arc::from)),

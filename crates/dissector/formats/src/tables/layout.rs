@@ -1,15 +1,11 @@
 //! Which columns a table has: its own, further ones, or only those that the user names.
 
-use std::sync::Arc;
-
 use kafkascope_document::ColumnType;
-use kafkascope_pipeline::Input;
 use kafkascope_protocol::protocol::{Catalog, Side};
-use kafkascope_query::filter::{self, Extent, Field, FieldType, find_field, lookup, record};
+use kafkascope_query::filter::{self, Extent, Field, FieldType, find_field, find_field_in, lookup, record};
 
 use super::added::{Added, InRecord};
 use super::column::{Column, Source, column_type};
-use super::conditions::RowConditions;
 use super::json_column::JsonColumn;
 use super::{Table, TableFormat};
 use crate::grouping::{FieldColumns, Giver};
@@ -19,39 +15,26 @@ use crate::grouping::{FieldColumns, Giver};
 pub struct TableLayout {
     pub table: Table,
     pub format: TableFormat,
-    /// Names of the captures.
-    pub sources: Vec<Arc<str>>,
     pub(crate) columns: Vec<Column>,
     pub(super) added: Vec<Added>,
     /// The fields among [`TableLayout::added`].
     pub(super) fields: Option<FieldColumns>,
     pub(super) in_records: Vec<InRecord>,
-    /// What the filter asks of the columns of a row.
-    pub(crate) conditions: Option<RowConditions>,
 }
 
-/// Decides a name that means one thing as a field and another as a column of the table, such as `connection`.
+/// Decides how `connection` and `error` are written, which tables have as addresses and as the first error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Precedence {
-    /// It means what it does in filters and in `list`.
+    /// As in `list`.
     Fields,
-    /// It means what it does in the table.
+    /// As in the table.
     Table,
 }
 
 impl TableLayout {
     /// A table with its own columns.
     pub fn new(table: Table, format: TableFormat) -> Self {
-        Self {
-            table,
-            format,
-            sources: Vec::new(),
-            columns: table.columns(),
-            added: Vec::new(),
-            fields: None,
-            in_records: Vec::new(),
-            conditions: None,
-        }
+        Self { table, format, columns: table.columns(), added: Vec::new(), fields: None, in_records: Vec::new() }
     }
 
     /// The table that has a row for each message, or for each exchange if one of these fields is a property of those.
@@ -78,7 +61,7 @@ impl TableLayout {
     /// be quoted in SQL.
     pub fn add_column(&mut self, name: &str, catalog: &Catalog) -> Result<(), String> {
         let plain_name = JsonColumn::plain_name(name);
-        if self.table.columns().iter().any(|column| column.name == plain_name) {
+        if self.table.column_names().any(|own| own == plain_name) {
             return Err("the table already has this column".to_owned());
         }
         if self.has_column(&plain_name) {
@@ -89,31 +72,12 @@ impl TableLayout {
             Err(as_path) if JsonColumn::is_meant(name) => return Err(as_path),
             Err(as_path) => match self.field_column(name, catalog) {
                 Ok(column) => column,
-                Err(_) if lookup::column(name, catalog).is_err() => return Err(as_path),
+                Err(_) if lookup::column(self.table.rows(), name, catalog).is_err() => return Err(as_path),
                 Err(as_field) => return Err(as_field.into()),
             },
         };
         self.columns.push(Column { name: plain_name, ..column });
         Ok(())
-    }
-
-    /// The layout with the names of the captures that are read, and the conditions of their filter.
-    pub(crate) fn for_input(mut self, input: &Input<'_, '_>) -> Arc<Self> {
-        if let Input::Captures(input) = input {
-            self.sources = input.captures.sources().iter().map(|source| source.name().into()).collect();
-        }
-        self.conditions = input.filter().and_then(|matcher| RowConditions::new(matcher.filter(), self.table));
-        Arc::new(self)
-    }
-
-    /// See [`RowConditions::notes_on_words`].
-    pub(crate) fn notes_on_words(&self) -> Vec<String> {
-        self.conditions.as_ref().map(RowConditions::notes_on_words).unwrap_or_default()
-    }
-
-    /// The columns that are written, followed by those of the conditions.
-    pub(crate) fn needed_columns(&self) -> impl Iterator<Item = &Column> {
-        self.columns.iter().chain(self.conditions.iter().flat_map(|conditions| &conditions.columns))
     }
 
     /// Names and types of all columns.
@@ -134,13 +98,14 @@ impl TableLayout {
 
     /// Whether one of the table's own columns is written, however the user spelled its name.
     pub(super) fn has_own_column(&self, name: &str) -> bool {
-        self.columns.iter().any(|column| self.own_name(column).as_deref() == Some(name))
+        self.columns.iter().any(|column| self.own_name(&column.name) == Some(name))
     }
 
-    /// What the table calls a column, if it is one of its own.
-    pub(super) fn own_name(&self, column: &Column) -> Option<String> {
-        let Source::Own(..) = column.source else { return None };
-        Some(self.own_column(&column.name)?.name)
+    /// What the table calls a column, if it is one of its own. Filters call some of them `records.key` or `baseOffset`.
+    pub(super) fn own_name(&self, name: &str) -> Option<&'static str> {
+        let name = if self.table == Table::Records { name.strip_prefix("records.").unwrap_or(name) } else { name };
+        let letters = |name: &str| name.replace('_', "").to_ascii_lowercase();
+        self.table.column_names().find(|own| letters(own) == letters(name))
     }
 
     fn has_column(&self, name: &str) -> bool {
@@ -148,15 +113,12 @@ impl TableLayout {
     }
 
     fn find(&mut self, name: &str, precedence: Precedence, catalog: &Catalog) -> Result<Column, String> {
-        let own = self.own_column(name);
-        let field = lookup::column(name, catalog);
-        // Arrays and configurations in message bodies have the names `topics` and `source` too, but are rarely meant.
-        let is_named_field = field.as_ref().is_ok_and(|(field, _)| !matches!(field, Field::Path(_)));
-        if let Some(column) = own
-            && (precedence == Precedence::Table || !is_named_field || self.table.has_request_number(name))
+        if let Some(column) = self.own_name(name).and_then(|own| self.table.column(own))
+            && (precedence == Precedence::Table || !matches!(column.source, Source::Ends | Source::FirstError))
         {
             return Ok(column);
         }
+        let field = lookup::column(self.table.rows(), name, catalog);
         let as_field = match self.field_column(name, catalog) {
             Ok(column) => return Ok(column),
             Err(problem) if field.is_ok() && !JsonColumn::is_meant(name) => return Err(problem.into()),
@@ -165,18 +127,8 @@ impl TableLayout {
         match self.json_column(name, catalog) {
             Ok(column) => Ok(column),
             Err(as_path) if JsonColumn::is_meant(name) => Err(as_path),
-            Err(_) => {
-                let own = self.table.columns();
-                Err(as_field.or_suggest(name, own.iter().map(|column| column.name.as_str())).into())
-            }
+            Err(_) => Err(as_field.or_suggest(name, self.table.column_names()).into()),
         }
-    }
-
-    /// A column of the table itself. Filters call some of them `records.key` or `baseOffset`.
-    fn own_column(&self, name: &str) -> Option<Column> {
-        let name = if self.table == Table::Records { name.strip_prefix("records.").unwrap_or(name) } else { name };
-        let letters = |name: &str| name.replace('_', "").to_ascii_lowercase();
-        self.table.columns().into_iter().find(|column| letters(&column.name) == letters(name))
     }
 
     fn json_column(&mut self, name: &str, catalog: &Catalog) -> Result<Column, String> {
@@ -191,37 +143,30 @@ impl TableLayout {
             Some(("response", name)) if self.table == Table::Exchanges => (Some(Side::Response), name),
             _ => (None, name),
         };
-        let (field, ty) = lookup::column(name, catalog)?;
+        let (field, ty) = lookup::column(self.table.rows(), name, catalog)?;
         if self.table == Table::Records
             && let Some(part) = in_record(&field)
         {
             self.in_records.push(part);
             let source = Source::InRecord(self.in_records.len() - 1);
-            return Ok(Column { name: name.to_owned(), ty: ColumnType::Text, side, source });
+            return Ok(Column::new(name, ColumnType::Text, source));
         }
         if side.is_none() && self.table == Table::Exchanges && differs_in_exchange(&field, ty) {
             return Err(
                 format!("both messages of an exchange have {name}; write request.{name} or response.{name}").into()
             );
         }
-        if let filter::Getter::Exchange(get) = field.getter()
-            && self.table == Table::Exchanges
+        if !is_of_all_rows(&field, self.table)
+            && let Some(column) = Column::of_field(name, &field, ty, self.table)
         {
-            return Ok(Column {
-                name: name.to_owned(),
-                ty: ColumnType::Flag,
-                side: None,
-                source: Source::Exchange(get),
-            });
+            return Ok(Column { side, ..column });
         }
         if !self.fits_rows(&field, catalog) {
-            let table = self.table.name();
+            let table = self.table.rows().name();
+            let other = find_field_in(self.table.rows(), name).map_or("messages", |info| info.rows.name());
             return Err(
-                format!("the table of {table} has no value of {name} for each row, but that of messages has").into()
+                format!("the table of {table} has no value of {name} for each row, but that of {other} has").into()
             );
-        }
-        if let Some(column) = Column::of_envelope(name, &field, ty) {
-            return Ok(Column { side, ..column });
         }
         let mut names: Vec<String> = self.fields.iter().flat_map(FieldColumns::names).map(str::to_owned).collect();
         names.push(name.to_owned());
@@ -235,7 +180,7 @@ impl TableLayout {
 
     fn add(&mut self, name: &str, ty: ColumnType, added: Added) -> Column {
         self.added.push(added);
-        Column { name: name.to_owned(), ty, side: None, source: Source::Added(self.added.len() - 1) }
+        Column::new(name, ty, Source::Added(self.added.len() - 1))
     }
 
     /// Whether a cell can have several values of a field.
@@ -253,13 +198,22 @@ impl TableLayout {
             Table::Messages => true,
             Table::Exchanges => !needs_earlier_messages,
             Table::Batches | Table::Records => {
-                let is_of_all_rows = matches!(field, Field::Size | Field::Records | Field::Fault);
                 let is_in_body = field.source() != filter::Source::Envelope;
-                !(needs_earlier_messages || is_of_all_rows || is_in_body && self.is_repeated(field, catalog))
+                let is_of_other_rows = matches!(field.source(), filter::Source::Row | filter::Source::Exchange);
+                !(needs_earlier_messages
+                    || is_of_other_rows
+                    || is_of_all_rows(field, self.table)
+                    || is_in_body && self.is_repeated(field, catalog))
             }
             Table::Fields => field.source() == filter::Source::Envelope && !needs_earlier_messages,
         }
     }
+}
+
+/// Whether a field describes all records of a message together, so that a row with it would be taken for something else.
+fn is_of_all_rows(field: &Field, table: Table) -> bool {
+    let is_whole = matches!(field.getter(), filter::Getter::Whole(_));
+    table.has_records() && (is_whole || matches!(field, Field::Size | Field::Records | Field::Fault))
 }
 
 /// The part of a record that a field is, if the table of records has no column for it.
@@ -268,7 +222,7 @@ fn in_record(field: &Field) -> Option<InRecord> {
         Field::Header(name) => Some(InRecord::Header(name.clone())),
         Field::Path(path) => {
             let (part, inner) = record::split_path(path).filter(|(_, inner)| !inner.is_empty())?;
-            Some(InRecord::Path(part, inner.iter().map(ToString::to_string).collect()))
+            Some(InRecord::Path(part, inner.iter().flat_map(|name| [".", name]).collect()))
         }
         _ => None,
     }
@@ -280,6 +234,15 @@ fn differs_in_exchange(field: &Field, ty: FieldType) -> bool {
     is_flag_of_message && field.source() != filter::Source::Exchange
         || matches!(
             field,
-            Field::Index | Field::Packet | Field::Size | Field::Side | Field::Summary | Field::StreamOffset
+            Field::Index
+                | Field::Packet
+                | Field::Size
+                | Field::Side
+                | Field::Summary
+                | Field::StreamOffset
+                | Field::Gap
+                | Field::Faults
+                | Field::Body
+                | Field::Hex
         )
 }

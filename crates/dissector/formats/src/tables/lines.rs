@@ -1,9 +1,9 @@
 //! Rows as lines of CSV or JSON. What the records of a batch or the fields of a message have in common is only
 //! formatted once.
 
+use kafkascope_query::filter::ReadCell;
 use kafkascope_render::json::{integer, string};
 
-use super::column::Getter;
 use super::row::Row;
 use super::{CellRef, TableFormat, TableLayout};
 use crate::rows::{ChangedCells, write_csv, write_json};
@@ -28,7 +28,7 @@ struct Gap {
     position: usize,
     column: usize,
     /// Looking for a column's getter in each cell would add a tenth to the table of fields.
-    getter: Option<Getter>,
+    getter: Option<ReadCell>,
 }
 
 impl LineWriter {
@@ -89,7 +89,7 @@ impl LineWriter {
         for gap in &self.gaps {
             out.extend_from_slice(self.common.get(copied..gap.position).unwrap_or_default());
             let is_changed = match gap.getter {
-                Some(get) => write_cell(out, IS_JSON, &get(row)),
+                Some(get) => write_cell(out, IS_JSON, &get(&row.data)),
                 None => write_column(out, IS_JSON, row, gap.column),
             };
             if is_changed {

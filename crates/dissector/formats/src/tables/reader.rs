@@ -10,18 +10,21 @@ use kafkascope_pipeline::Rows;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_protocol::select::TopicIdReader;
-use kafkascope_query::records::{self, Batch, Decoding, Found, Record};
+use kafkascope_query::filter::datum::json_at;
+use kafkascope_query::filter::{EmptyRow, RowData};
+use kafkascope_query::records::{self, Decoding, Found};
 use kafkascope_query::zone::Zone;
-use kafkascope_render::fields::{self, FieldRow};
+use kafkascope_render::fields;
 use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::stream::ConnectionId;
 use memchr::memmem::Finder;
 
 use super::added::{Added, AddedValue};
-use super::column::Source;
+use super::column::Column;
 use super::message::{ReferenceReader, References};
 use super::row::{Addresses, Row};
-use super::{StoredRow, Table, TableLayout, json_path};
+use super::{StoredRow, Table, TableFormat, TableLayout};
+use crate::escape::is_changed_in_cell;
 use crate::grouping::FieldReader;
 use crate::ndjson::NdjsonWriter;
 
@@ -54,11 +57,11 @@ impl<'p> RowReader<'p> {
     }
 
     /// `clock` has the time of the first packet, and the time zone.
-    pub(super) fn with_clock(layout: Arc<TableLayout>, decoding: DecodeOptions<'p>, clock: (Time, &Zone)) -> Self {
+    pub(crate) fn with_clock(layout: Arc<TableLayout>, decoding: DecodeOptions<'p>, clock: (Time, &Zone)) -> Self {
         // Exchanges have no keys or values unless a column asks for them, so nothing there counts as undecoded.
         let has_no_values = layout.table == Table::Exchanges && layout.added.is_empty();
         let decoding = if has_no_values { DecodeOptions { decoders: None, ..decoding } } else { decoding };
-        let needs_body = layout.needed_columns().any(|column| matches!(column.source, Source::Decoded(_)));
+        let needs_body = layout.columns.iter().any(Column::needs_body);
         Self {
             needs_json: layout.added.iter().any(|added| matches!(added, Added::Json(_))),
             needs_body,
@@ -84,11 +87,6 @@ impl<'p> RowReader<'p> {
         Self { fields: self.fields.map(|fields| fields.with_record_check(check)), ..self }
     }
 
-    /// Whether the filter has conditions on columns, which only this reader evaluates.
-    pub(crate) fn has_conditions(&self) -> bool {
-        self.layout.conditions.is_some()
-    }
-
     /// The values of a message, for a row that is completed later.
     pub(crate) fn stored(&mut self, message: &Message<'_, 'p>) -> (StoredRow, FaultSummary) {
         let mut stored = StoredRow::default();
@@ -98,7 +96,7 @@ impl<'p> RowReader<'p> {
     }
 
     /// Passes the rows of a message to a function. In the tables of messages and exchanges, a message has one row, with the
-    /// values that come from it. Only the complete row is tested against the conditions on columns.
+    /// values that come from it.
     pub(crate) fn read(
         &mut self,
         message: &Message<'_, 'p>,
@@ -131,23 +129,22 @@ impl<'p> RowReader<'p> {
             connections.clear();
         }
         let connection = connections.entry(message.connection).or_insert_with(|| Addresses::of(message));
-        let source = message.chunks.last().map_or(0, |chunk| chunk.place.capture);
         let added: Vec<AddedValue> =
             layout.added.iter().map(|added| added.read(line, fields.as_ref(), layout.format)).collect();
+        let empty = EmptyRow::default();
+        let mut data = empty.of(message, rows.history);
+        if layout.format == TableFormat::Csv {
+            data.is_changed = is_changed_in_cell;
+        }
         let mut row = Row {
             layout,
-            message,
+            data,
             decoding,
-            source: layout.sources.get(usize::from(source)).map(|name| &**name),
             connection,
             references: &References::default(),
             json: line,
             body: None,
             faults: 0,
-            history: rows.history,
-            batch: &Batch::default(),
-            record: &Record::default(),
-            leaf: &FieldRow::default(),
             tallies: &[],
             continues_last: false,
             is_plain: false,
@@ -158,8 +155,8 @@ impl<'p> RowReader<'p> {
             let decoding = decoding.with_topics(message.topics);
             let mut find_unreadable = || repairer.diagnose(decoding, &message.layout, message.frame)?.unreadable_from();
             return leaves.read(decoding, &message.layout, message.frame, &mut find_unreadable, &mut |leaf| {
-                let field = Row { leaf, ..row };
-                if field.is_selected() {
+                let field = Row { data: RowData { leaf, ..data }, ..row };
+                if rows.leaves.is_none_or(|filter| filter.accepts(&field.data)) {
                     add(&field);
                     row.continues_last = true;
                 }
@@ -172,16 +169,15 @@ impl<'p> RowReader<'p> {
                 found,
                 layout.table,
             ) {
-                (Found::Batch(batch), Table::Batches) if (Row { batch, ..row }).is_selected() => {
-                    add(&Row { batch, has_inferred_topic: batch.has_inferred_topic, ..row });
+                (Found::Batch(batch), Table::Batches) => {
+                    add(&Row { data: RowData { batch, ..data }, has_inferred_topic: batch.has_inferred_topic, ..row });
                 }
-                (Found::Record(batch, record, tallies), Table::Records)
-                    if (Row { batch, record, ..row }).is_selected() =>
-                {
+                (Found::Record(batch, record, tallies), Table::Records) => {
                     let is_plain = record.is_plain();
                     let continues_last = last.replace((batch.start, is_plain)) == Some((batch.start, is_plain));
                     let has_inferred_topic = batch.has_inferred_topic;
-                    add(&Row { batch, record, tallies, continues_last, is_plain, has_inferred_topic, ..row });
+                    let data = RowData { batch, record, ..data };
+                    add(&Row { data, tallies, continues_last, is_plain, has_inferred_topic, ..row });
                 }
                 _ => {}
             });
@@ -206,7 +202,7 @@ const NO_FAULTS: &[u8] = b",\"faults\":[]}\n";
 /// The body in the JSON of a message.
 fn body(line: &[u8]) -> Option<Cow<'_, str>> {
     static KEY: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new("\"body\":"));
-    let parse = || json_path::find(line, &["body".to_owned()]);
+    let parse = || json_at(str::from_utf8(line).ok()?, ".body");
     // Parsing takes longer than writing did. Only strings can come between the body and the faults.
     let before = line.strip_suffix(NO_FAULTS).filter(|before| before.ends_with(b"}"));
     let body = before.and_then(|before| before.get(KEY.find(before)? + KEY.needle().len()..));
@@ -222,6 +218,6 @@ fn count_faults(line: &[u8]) -> u64 {
     if line.ends_with(NO_FAULTS) {
         return 0;
     }
-    let offsets = json_path::find(line, &["faults".to_owned(), "offset".to_owned()]).unwrap_or_default();
+    let offsets = str::from_utf8(line).ok().and_then(|line| json_at(line, ".faults.offset")).unwrap_or_default();
     if offsets == "[]" { 0 } else { offsets.split(',').count() as u64 }
 }

@@ -105,11 +105,11 @@ impl StoredRow {
             }
         };
         let cell = |column: &Column| match column.source {
-            _ if !column.takes(row.message) => Stored::Null,
+            _ if !column.takes(row.data.message) => Stored::Null,
             Source::Added(position) => Stored::Added(position as u32),
             _ => store(row.cell(column)),
         };
-        let cells = row.layout.needed_columns().map(cell).collect();
+        let cells = row.layout.columns.iter().map(cell).collect();
         Self { cells, text, large_body, topics, added: row.added.to_vec(), has_inferred_topic: row.has_inferred_topic }
     }
 

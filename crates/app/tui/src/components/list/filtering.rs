@@ -119,7 +119,7 @@ impl List {
         if text == "help" {
             return Mode::Help(Help::new(help::Subject::FilterFields)).into();
         }
-        match Filter::parse(text, context.decoding.catalog, &self.pane.zone) {
+        match Filter::parse_for_messages_or_records(text, context.decoding.catalog, &self.pane.zone) {
             Ok(_) if text.is_empty() => self.set_filter(None, context),
             Ok(filter) => self.keep_for_later_runs(&filter, context).and(self.set_filter(Some(filter), context)),
             Err(error) => fail(error.message).and(DialogRequest::CorrectFilter(text.to_owned())),
@@ -147,7 +147,8 @@ impl List {
         let text = match self.filter.typed_text() {
             Some(text) if text == condition => return Requests::none(),
             Some(text) => {
-                let parse = |text: &str| Filter::parse(text, context.decoding.catalog, &self.pane.zone);
+                let parse =
+                    |text: &str| Filter::parse_for_messages_or_records(text, context.decoding.catalog, &self.pane.zone);
                 let both = parse(text).and_then(|filter| Ok(filter.and(parse(condition)?)));
                 both.map_or_else(|_| format!("{text} {condition}"), |filter| filter.text.into())
             }

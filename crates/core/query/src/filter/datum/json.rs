@@ -37,6 +37,17 @@ pub(super) fn steps<'t>(text: &'t str, paths: &[&[u8]]) -> Option<Steps<'t>> {
     reader.end().is_ok().then_some(steps)
 }
 
+/// The JSON of the value at a path such as `.items.sku`. If the path passes through an array, it is an array of all values.
+pub fn json_at(text: &str, path: &str) -> Option<String> {
+    let steps = steps(text, &[path.as_bytes()])?;
+    let values: Vec<&str> =
+        steps.iter().filter_map(|step| if let Step::Value(value) = step { Some(*value) } else { None }).collect();
+    if values.len() > 1 || steps.contains(&Step::Open(Container::Array)) {
+        return Some(format!("[{}]", values.join(",")));
+    }
+    values.first().map(|value| (*value).to_owned())
+}
+
 /// The content of a valid string.
 pub(super) fn string(text: &str) -> Option<Cow<'_, str>> {
     Text.deserialize(&mut serde_json::Deserializer::from_str(text)).ok()
@@ -193,6 +204,19 @@ mod tests {
             (Value::Array(elements), _) => elements.iter().flat_map(|element| values_at(element, names)).collect(),
             (_, [name, rest @ ..]) => value.get(name).map_or_default(|member| values_at(member, rest)),
         }
+    }
+
+    #[test]
+    fn a_path_has_a_value_or_an_array_of_values() {
+        let json = r#"{"a":{"b":[{"c":1,"d":"x"},{"c":null},{"d":2}],"e\"":true},"f":"a\nb","g":1,"g":2}"#;
+        let find = |path: &str| json_at(json, path);
+        assert_eq!(find(".f").unwrap(), r#""a\nb""#);
+        assert_eq!(find(".a.b.c").unwrap(), "[1,null]");
+        assert_eq!(find(".a.e\"").unwrap(), "true");
+        assert_eq!(find(".a.b").unwrap(), r#"[{"c":1,"d":"x"},{"c":null},{"d":2}]"#);
+        assert_eq!(find(".a.b.x").unwrap(), "[]");
+        assert_eq!(find(".g").unwrap(), "2");
+        assert_eq!([find(".a.x"), find(".f.x"), find(".x")], [None, None, None]);
     }
 
     #[test]

@@ -7,10 +7,12 @@ use std::sync::Arc;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_protocol::select::FieldPath;
 use kafkascope_traffic::conversation::Message;
 
-use super::{FieldType, WiresharkField};
+use super::row::{RowGetter, RowKind};
+use super::whole::WholeGetter;
+use super::{FieldType, JsonPath, WiresharkField};
+use crate::cell::CellRef;
 use crate::filter::record::RecordHead;
 use crate::filter::role::{Candidate, Role};
 
@@ -19,8 +21,12 @@ use crate::filter::role::{Candidate, Role};
 pub enum Getter<'f> {
     /// The value is known without decoding the body.
     Envelope(EnvelopeGetter),
-    /// A flag that is known once the outcome of a request is.
-    Exchange(fn(ExchangeFacts) -> bool),
+    /// The value is known once the outcome of a request is.
+    Exchange(ExchangeGetter),
+    /// All of the message has to be decoded and written.
+    Whole(WholeGetter),
+    /// The value of a batch, a record or a leaf. Only whoever reads these rows can get it.
+    Row(RowGetter),
     /// The values are in those fields of the body to which the function gives a role.
     Body(fn(&Candidate<'_>) -> Option<Role>),
     /// Like [`Getter::Body`], in a request with which a client introduces itself. All later messages of the connection
@@ -34,8 +40,8 @@ pub enum Getter<'f> {
     SaslUser,
     /// Each record has its own value, so batches have to be decompressed.
     Record(RecordGetter),
-    /// All values whose JSON path ends with this path.
-    Path(&'f FieldPath),
+    /// All values that this path leads to.
+    Path(&'f JsonPath),
     /// Wireshark's fields have their own table.
     Wireshark(&'static WiresharkField),
     /// The text of the message's line in `list`.
@@ -43,6 +49,8 @@ pub enum Getter<'f> {
     /// The errors, the summary and the notes at the end of that line.
     Summary,
 }
+
+pub type ExchangeGetter = fn(ExchangeFacts) -> CellRef<'static>;
 
 /// Stands for a missing name.
 pub const UNKNOWN: &str = "unknown";
@@ -61,7 +69,9 @@ pub enum EnvelopeGetter {
         name: for<'c> fn(&Message<'_, '_>, &'c Catalog) -> Option<&'c str>,
     },
     Text(fn(&Message<'_, '_>) -> Option<Arc<[u8]>>),
-    Time(fn(&Message<'_, '_>) -> Time),
+    Time(fn(&Message<'_, '_>) -> Option<Time>),
+    /// The bytes that the capture lacks. As a flag, it is also set if bytes just before the message are missing.
+    MissingBytes,
     /// One end of the connection.
     Address(fn(&Ends) -> SocketAddr),
     /// Both ends of the connection. Groupings count a message once, for its client.
@@ -111,8 +121,10 @@ impl EnvelopeGetter {
                 name(message, decoding.catalog).map_or(EnvelopeValue::Unnamed, |name| EnvelopeValue::Text(name.into()))
             }
             (Self::Text(get), _) => EnvelopeValue::Text(String::from_utf8_lossy(&get(message)?).into_owned().into()),
-            (Self::Time(get), FieldType::EpochNanoseconds) => EnvelopeValue::Number(get(message).nanoseconds()),
-            (Self::Time(get), _) => EnvelopeValue::Time(get(message)),
+            (Self::Time(get), FieldType::EpochNanoseconds) => EnvelopeValue::Number(get(message)?.nanoseconds()),
+            (Self::Time(get), _) => EnvelopeValue::Time(get(message)?),
+            (Self::MissingBytes, FieldType::Flag) => EnvelopeValue::Flag(is_at_gap(message)),
+            (Self::MissingBytes, _) => EnvelopeValue::Number(i64::try_from(message.missing).ok()?),
             (Self::Address(get), FieldType::Host) => EnvelopeValue::Host(get(&Ends::of(message)).ip()),
             (Self::Address(get), FieldType::Port) => EnvelopeValue::Number(get(&Ends::of(message)).port().into()),
             (Self::Address(get), _) => EnvelopeValue::Address(get(&Ends::of(message))),
@@ -122,6 +134,11 @@ impl EnvelopeGetter {
             (Self::ClientId, _) => EnvelopeValue::Text(message.client_id()?.text(decoding.show_secrets)),
         })
     }
+}
+
+/// Whether bytes of a message, or just before it, are missing.
+pub(in crate::filter) fn is_at_gap(message: &Message<'_, '_>) -> bool {
+    message.missing > 0 || message.follows_gap()
 }
 
 /// Reads a value of a record.
@@ -153,6 +170,8 @@ pub enum Extent {
     Record,
     /// Whichever struct has the value: an error code can be that of a message, a topic or a partition.
     AnyElement,
+    /// One row of this kind. It has a single value, so no condition on it is bound to another.
+    Row(RowKind),
 }
 
 /// A value in the header of a record batch.
@@ -173,14 +192,16 @@ pub struct Ends {
 #[derive(Debug, Clone, Copy)]
 pub struct ExchangeFacts {
     pub is_unanswered: bool,
-    pub is_resent: bool,
+    /// The request that has sent one of its batches before.
+    pub resends: Option<u64>,
+    pub outcome: &'static str,
 }
 
 impl Extent {
     /// Whether the topics, partitions, batches, records or headers of one message can have different values.
     pub(crate) fn is_within_message(self) -> bool {
         match self {
-            Self::Client | Self::Connection | Self::Message | Self::Entity => false,
+            Self::Client | Self::Connection | Self::Message | Self::Entity | Self::Row(_) => false,
             Self::Topic | Self::Partition | Self::Batch(_) | Self::Record | Self::AnyElement => true,
         }
     }

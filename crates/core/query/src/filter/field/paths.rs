@@ -1,20 +1,59 @@
 //! Searches the schemas for the fields that a JSON path such as `topics.name` can stand for.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
 use kafkascope_protocol::protocol::{Catalog, Primitive, Schema, SchemaField, SchemaKind, Secret, TypeName, json_name};
-use kafkascope_protocol::select::FieldPath;
 
-use super::FieldType;
+use super::{FieldType, SASL_TOKEN};
 use crate::filter::value::EXPECTED_TIMESTAMP;
 use crate::filter::{Operand, Operator, Pattern, Value, record};
+
+/// The names that lead to fields in the JSON of a message's body.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct JsonPath {
+    pub keys: Vec<Box<str>>,
+    /// It was typed with `body.`, so it is the whole path of one field. Otherwise, it is the end of any.
+    pub is_from_root: bool,
+}
+
+impl JsonPath {
+    pub fn at_any_depth(keys: Vec<Box<str>>) -> Self {
+        Self { keys, is_from_root: false }
+    }
+
+    pub fn from_root(keys: Vec<Box<str>>) -> Self {
+        Self { keys, is_from_root: true }
+    }
+
+    /// Whether it names the field that has these keys from the body on. Case doesn't matter.
+    #[inline]
+    pub fn leads_to<'k>(&self, keys: impl DoubleEndedIterator<Item = &'k str>) -> bool {
+        let mut keys = keys.rev();
+        // In JSON, the contents of a payload have its name with an underscore.
+        let mut own = self.keys.iter().rev().map(|own| own.strip_prefix('_').unwrap_or(own));
+        let is_end = own.all(|own| keys.next().is_some_and(|key| key.eq_ignore_ascii_case(own)));
+        is_end && (!self.is_from_root || keys.next().is_none())
+    }
+}
+
+impl fmt::Display for JsonPath {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", if self.is_from_root { "body." } else { "" }, self.keys.join("."))
+    }
+}
 
 fn is_message(schema: &Schema) -> bool {
     matches!(schema.kind, SchemaKind::Request | SchemaKind::Response)
 }
 
+/// Whether a schema is that of records or of a payload.
+fn is_data(schema: &Schema) -> bool {
+    !is_message(schema) && schema.kind != SchemaKind::Header
+}
+
 /// The keys of the APIs whose requests or responses have records.
-pub(in crate::filter) fn apis_with_records(catalog: &Catalog) -> impl Iterator<Item = i16> {
+fn apis_with_records(catalog: &Catalog) -> impl Iterator<Item = i16> {
     let has_records = |schema: &Schema| {
         let mut found = false;
         visit(schema, &schema.fields, &mut Vec::new(), &mut |_, field| {
@@ -28,20 +67,20 @@ pub(in crate::filter) fn apis_with_records(catalog: &Catalog) -> impl Iterator<I
         .filter_map(|schema| schema.api_key)
 }
 
-/// Whether any message has a field whose JSON path ends with this path.
-pub fn is_known(path: &FieldPath, catalog: &Catalog) -> bool {
+/// Whether any message has a field that this path leads to.
+pub fn is_known(path: &JsonPath, catalog: &Catalog) -> bool {
     let mut messages = catalog.schemas().filter(|schema| is_message(schema));
     messages.any(|schema| has_path(schema, path, |_| true)) || is_in_contents(path, catalog)
 }
 
 /// Whether a request can have a field with this path, outside of records and payloads.
-pub(super) fn is_in_requests(path: &FieldPath, catalog: &Catalog) -> bool {
+pub(super) fn is_in_requests(path: &JsonPath, catalog: &Catalog) -> bool {
     let mut requests = catalog.schemas().filter(|schema| schema.kind == SchemaKind::Request);
     requests.any(|schema| has_path(schema, path, |_| true))
 }
 
 /// Whether a message with records, or the other one of its exchange, has a field with this path outside of them.
-pub(in crate::filter) fn is_beside_records(path: &FieldPath, catalog: &Catalog) -> bool {
+pub(in crate::filter) fn is_beside_records(path: &JsonPath, catalog: &Catalog) -> bool {
     let messages = catalog.schemas().filter(|schema| is_message(schema));
     let mut keys =
         messages.filter(|schema| has_path(schema, path, |_| true)).filter_map(|schema| schema.api_key).peekable();
@@ -53,14 +92,14 @@ pub(in crate::filter) fn is_beside_records(path: &FieldPath, catalog: &Catalog) 
 }
 
 /// The type of the fields that a path can stand for.
-pub(in crate::filter) fn type_of(path: &FieldPath, catalog: &Catalog) -> FieldType {
+pub(in crate::filter) fn type_of(path: &JsonPath, catalog: &Catalog) -> FieldType {
     use Primitive::{Int8, Int16, Int32, Int64, Uint16};
     if record::split_path(path).is_some() {
         return FieldType::Datum;
     }
     // Paths can continue in payloads, so only the last key is compared.
     let Some(key) = path.keys.last() else { return FieldType::Any };
-    let last = FieldPath { keys: vec![key.clone()], ..FieldPath::default() };
+    let last = JsonPath::at_any_depth(vec![key.clone()]);
     let is_other =
         |field: &SchemaField| !matches!(field.ty, TypeName::Primitive(Int8 | Int16 | Int32 | Int64 | Uint16));
     match &**key {
@@ -106,7 +145,7 @@ impl Kind {
 
 /// Why no field with this path can ever meet a comparison with a value, which comes with its text.
 pub(in crate::filter) fn misfit(
-    path: &FieldPath,
+    path: &JsonPath,
     operator: Operator,
     (text, value): (&str, &Value),
     catalog: &Catalog,
@@ -114,7 +153,7 @@ pub(in crate::filter) fn misfit(
     let is_equality = operator == Operator::Equal;
     // Paths can continue in payloads, so only the last key is compared.
     let key = path.keys.last()?;
-    let last = FieldPath { keys: vec![key.clone()], ..FieldPath::default() };
+    let last = JsonPath::at_any_depth(vec![key.clone()]);
     let any = |is_suitable: &dyn Fn(&SchemaField) -> bool| {
         catalog.schemas().any(|schema| has_path(schema, &last, is_suitable))
     };
@@ -154,36 +193,53 @@ pub(in crate::filter) fn misfit(
 }
 
 /// Whether a field with this path can be in records or payloads.
-pub(super) fn is_in_contents(path: &FieldPath, catalog: &Catalog) -> bool {
-    let is_in_data = |path: &FieldPath| {
-        let mut schemas = catalog.schemas().filter(|schema| !is_message(schema) && schema.kind != SchemaKind::Header);
-        schemas.any(|schema| has_path(schema, path, |_| true))
-    };
+pub(super) fn is_in_contents(path: &JsonPath, catalog: &Catalog) -> bool {
+    if path.is_from_root {
+        let is_body = |schema: &Schema| is_message(schema) || &*schema.name == SASL_TOKEN;
+        return record::split_path(path).is_some()
+            || leads_into_contents(&path.keys, is_body, catalog)
+            || catalog.schemas().any(|schema| is_data(schema) && is_body(schema) && has_path(schema, path, |_| true));
+    }
+    let is_in_data =
+        |path: &JsonPath| catalog.schemas().any(|schema| is_data(schema) && has_path(schema, path, |_| true));
     // The beginning of the path can be in a message, and the rest in its records.
     let is_split = |at: usize| {
         let (outer, inner) = path.keys.split_at(at);
-        let [outer, inner] = [outer, inner].map(|keys| FieldPath { keys: keys.to_vec(), ..FieldPath::default() });
+        let [outer, inner] = [outer, inner].map(|keys| JsonPath::at_any_depth(keys.to_vec()));
         is_in_data(&inner) && catalog.schemas().any(|schema| has_path(schema, &outer, holds_contents))
     };
     record::split_path(path).is_some()
         || path.keys.len() <= MAX_DEPTH && (is_in_data(path) || (1..path.keys.len()).any(is_split))
 }
 
+/// Whether keys lead from the top of some schemas to records or a payload, and on from the top of those to a field.
+fn leads_into_contents(keys: &[Box<str>], is_outer: fn(&Schema) -> bool, catalog: &Catalog) -> bool {
+    (1..keys.len().min(MAX_DEPTH)).any(|at| {
+        let (outer, inner) = keys.split_at(at);
+        let [outer, inner] = [outer, inner].map(|keys| JsonPath::from_root(keys.to_vec()));
+        if !catalog.schemas().any(|schema| is_outer(schema) && has_path(schema, &outer, holds_contents)) {
+            return false;
+        }
+        catalog.schemas().any(|schema| is_data(schema) && has_path(schema, &inner, |_| true))
+            || leads_into_contents(&inner.keys, is_data, catalog)
+    })
+}
+
 /// Whether a path can lead to several values in one message.
-pub(super) fn is_repeated(path: &FieldPath, catalog: &Catalog) -> bool {
+pub(super) fn is_repeated(path: &JsonPath, catalog: &Catalog) -> bool {
     let mut is_repeated = is_in_contents(path, catalog);
     for schema in catalog.schemas().filter(|schema| is_message(schema)) {
         visit(schema, &schema.fields, &mut Vec::new(), &mut |keys, field| {
             let is_list = matches!(field.ty, TypeName::Array(_)) && schema.members(field).is_empty();
-            is_repeated |= (keys.len() > 1 || is_list) && path.is_end_of(keys.iter().map(|key| &**key));
+            is_repeated |= (keys.len() > 1 || is_list) && path.leads_to(keys.iter().map(|key| &**key));
         });
     }
     is_repeated
 }
 
 /// Whether a path is a single name that fields have in structs of different names.
-pub(in crate::filter) fn is_ambiguous(path: &FieldPath, catalog: &Catalog) -> bool {
-    let [name] = path.keys.as_slice() else { return false };
+pub(in crate::filter) fn is_ambiguous(path: &JsonPath, catalog: &Catalog) -> bool {
+    let ([name], false) = (path.keys.as_slice(), path.is_from_root) else { return false };
     let mut parents = BTreeSet::new();
     for schema in catalog.schemas().filter(|schema| schema.kind != SchemaKind::Header) {
         visit(schema, &schema.fields, &mut Vec::new(), &mut |keys, _| {
@@ -198,7 +254,7 @@ pub(in crate::filter) fn is_ambiguous(path: &FieldPath, catalog: &Catalog) -> bo
 }
 
 /// Whether a path can lead to a field of `secrets.tsv`, or to a part of a record that is named like a secret.
-pub(in crate::filter) fn may_hold_secret(path: &FieldPath, catalog: &Catalog) -> bool {
+pub(in crate::filter) fn may_hold_secret(path: &JsonPath, catalog: &Catalog) -> bool {
     let in_record = record::split_path(path).map(|(_, names)| names).unwrap_or_default();
     if catalog.is_sensitive(in_record.join(".").as_bytes()) {
         return true;
@@ -206,18 +262,18 @@ pub(in crate::filter) fn may_hold_secret(path: &FieldPath, catalog: &Catalog) ->
     // The fields of a payload have paths of their own, which follow that of the bytes that hold it.
     let is_bytes = |field: &SchemaField| matches!(field.ty, TypeName::Primitive(Primitive::Bytes | Primitive::Raw));
     let starts_payload = |at: &usize| {
-        let outer = FieldPath { keys: path.keys.get(at - 1..*at).unwrap_or_default().to_vec(), ..FieldPath::default() };
+        let outer = JsonPath::at_any_depth(path.keys.get(at - 1..*at).unwrap_or_default().to_vec());
         catalog.schemas().any(|schema| has_path(schema, &outer, is_bytes))
     };
     let last_keys = path.keys.len().saturating_sub(MAX_DEPTH).max(1)..path.keys.len();
     last_keys.filter(starts_payload).chain([0]).any(|at| {
-        let inner = FieldPath { keys: path.keys.get(at..).unwrap_or_default().to_vec(), ..FieldPath::default() };
+        let inner = JsonPath::at_any_depth(path.keys.get(at..).unwrap_or_default().to_vec());
         catalog.schemas().any(|schema| leads_to_secret(schema, &inner))
     })
 }
 
 /// Whether a path is the end of that of a secret field in a schema.
-fn leads_to_secret(schema: &Schema, path: &FieldPath) -> bool {
+fn leads_to_secret(schema: &Schema, path: &JsonPath) -> bool {
     Secret::fields_of(&schema.name).any(|secret| {
         let (mut fields, mut keys) = (schema.fields.as_slice(), Vec::new());
         for name in secret.split('.') {
@@ -225,7 +281,7 @@ fn leads_to_secret(schema: &Schema, path: &FieldPath) -> bool {
             keys.push(field.json.as_deref().map_or_else(|| json_name(name), str::to_owned));
             fields = schema.members(field);
         }
-        path.is_end_of(keys.iter().map(String::as_str))
+        path.leads_to(keys.iter().map(String::as_str))
     })
 }
 
@@ -234,8 +290,8 @@ fn holds_contents(field: &SchemaField) -> bool {
     matches!(field.ty, TypeName::Primitive(Primitive::Records | Primitive::Bytes | Primitive::Raw))
 }
 
-/// Whether a schema has a suitable field whose path ends with `path`.
-fn has_path(schema: &Schema, path: &FieldPath, is_suitable: impl Fn(&SchemaField) -> bool) -> bool {
+/// Whether a schema has a suitable field that `path` leads to.
+fn has_path(schema: &Schema, path: &JsonPath, is_suitable: impl Fn(&SchemaField) -> bool) -> bool {
     // Making the paths of all fields takes long, and most schemas lack the name.
     if !path.keys.last().is_none_or(|key| may_have_key(schema, &schema.fields, key.trim_start_matches('_'), MAX_DEPTH))
     {
@@ -243,7 +299,7 @@ fn has_path(schema: &Schema, path: &FieldPath, is_suitable: impl Fn(&SchemaField
     }
     let mut found = false;
     visit(schema, &schema.fields, &mut Vec::new(), &mut |keys, field| {
-        found |= path.is_end_of(keys.iter().map(|key| &**key)) && is_suitable(field);
+        found |= path.leads_to(keys.iter().map(|key| &**key)) && is_suitable(field);
     });
     found
 }

@@ -65,16 +65,19 @@ fn documented_conditions_are_valid() {
 
 #[test]
 fn no_two_fields_have_one_name() {
-    let names = FIELDS.iter().flat_map(|info| [info.name].into_iter().chain(info.other_names()));
-    let names: Vec<String> = names.map(str::to_ascii_lowercase).collect();
-    assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len());
+    for rows in RowKind::ALL {
+        let fields = FIELDS.iter().filter(|info| info.rows == rows);
+        let names = fields.flat_map(|info| [info.name].into_iter().chain(info.other_names()));
+        let names: Vec<String> = names.map(str::to_ascii_lowercase).collect();
+        assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len(), "{rows:?}");
+    }
 }
 
 #[test]
 fn finds_paths_in_schemas() {
     let catalog = Catalog::builtin();
     let find = |text| {
-        let (path, _) = FieldPath::parse(text).unwrap();
+        let path = JsonPath::at_any_depth(FieldPath::parse(text).unwrap().0.keys);
         is_known(&path, &catalog).then(|| is_in_contents(&path, &catalog))
     };
     // In requests and responses only.

@@ -3,14 +3,21 @@
 use kafkascope_base::quantity::{DURATIONS, SIZES};
 
 use super::{Parser, Token};
+use crate::filter::comparison::Period;
 use crate::filter::field::{paths, wireshark};
-use crate::filter::value::{NULL, convert};
+use crate::filter::value::{EXPECTED_TIMESTAMP, NULL, convert};
 use crate::filter::words::After;
-use crate::filter::{Field, FieldType, FilterError, Operator, Pattern, Value, printed};
+use crate::filter::{Field, FieldType, FilterError, Operator, Pattern, Source, Value, printed};
+use crate::names::TOKEN_REFUSAL;
 
 impl Parser<'_> {
     /// `1..5` or `1 .. 5` in a set, if that is next. In a text, dots are just characters.
-    pub(super) fn range(&mut self, name: &str, field: &Field, ty: FieldType) -> Result<Option<Value>, FilterError> {
+    pub(super) fn range(
+        &mut self,
+        name: &str,
+        field: &Field,
+        ty: FieldType,
+    ) -> Result<Option<Vec<Value>>, FilterError> {
         let (first, last, tokens) = match self.tokens.get(self.next..).unwrap_or_default() {
             _ if matches!(ty, FieldType::Text | FieldType::Topic) => {
                 return Ok(None);
@@ -22,6 +29,11 @@ impl Parser<'_> {
         let is_numeric = |end: &str| end.trim_start_matches('-').starts_with(|first: char| first.is_ascii_digit());
         if matches!(ty, FieldType::Any | FieldType::Datum) && !is_numeric(first) && !is_numeric(last) {
             return Ok(None);
+        }
+        let dates = if ty == FieldType::Datum { self.dates(first, last)? } else { None };
+        if dates.is_some() && [first, last].iter().any(|end| end.parse::<i64>().is_err()) {
+            self.next += tokens;
+            return Ok(Some(Vec::from_iter(dates)));
         }
         let end = |text| self.convert(name, ty, Operator::Equal, text, None).map_err(|message| self.error(message));
         let range = match (&*end(first)?, &*end(last)?) {
@@ -42,7 +54,18 @@ impl Parser<'_> {
             return Err(self.error(problem));
         }
         self.next += tokens;
-        Ok(Some(range))
+        // Years are numbers too.
+        Ok(Some([range].into_iter().chain(dates).collect()))
+    }
+
+    /// The period from the start of one date to the end of another, if both are dates.
+    fn dates(&self, first: &str, last: &str) -> Result<Option<Value>, FilterError> {
+        let [Some(first), Some(last)] = [first, last].map(|end| Period::parse(end, self.names.zone)) else {
+            return Ok(None);
+        };
+        let period =
+            first.through(&last).ok_or_else(|| self.error("expected a rising range such as 1..5".to_owned()))?;
+        Ok(Some(Value::Date(Box::new(period))))
     }
 
     /// Why a field of the protocol can never meet a comparison with a value, which comes with its text.
@@ -51,6 +74,14 @@ impl Parser<'_> {
             Field::Path(path) if matches!(ty, FieldType::Any | FieldType::Integer | FieldType::Timestamp) => {
                 paths::misfit(path, operator, value, self.names.catalog)
             }
+            _ if ty == FieldType::Timestamp && field.source() == Source::Row => match value.1 {
+                Value::Time(_) | Value::Range(..) => None,
+                Value::Any(_, Some(-1)) if operator == Operator::Equal => {
+                    Some(format!("a timestamp of -1 is null; write {field}=null"))
+                }
+                Value::Any(_, Some(_)) if operator == Operator::Equal || operator.is_ordering() => None,
+                _ => Some(EXPECTED_TIMESTAMP.to_owned()),
+            },
             _ => None,
         }
     }
@@ -129,6 +160,9 @@ impl Parser<'_> {
         {
             return Err(self.error("expected a single number without a unit".to_owned()));
         }
+        if matches!(field, Field::Hex | Field::LeafHex) && operator != Operator::Matches {
+            literal.make_ascii_lowercase();
+        }
         let is_word = matches!(self.tokens.get(first_token), Some((Token::Word(_), _)));
         let mut values = match self.convert(name, ty, operator, &literal, quoted.as_deref()) {
             // `records` prints a tombstone as null, and this text in quotes.
@@ -138,6 +172,9 @@ impl Parser<'_> {
             // This is the only text in a header that can be null.
             Ok(_) if *field == Field::ClientId && operator == Operator::Equal && is_word && literal == NULL => {
                 Ok(vec![Value::Null])
+            }
+            Err(_) if *field == Field::Error && operator == Operator::Equal && literal == TOKEN_REFUSAL => {
+                Ok(vec![Value::Text(Pattern::Exact(TOKEN_REFUSAL.as_bytes().into()))])
             }
             values => values,
         };

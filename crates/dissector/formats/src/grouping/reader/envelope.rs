@@ -1,7 +1,8 @@
 //! The values that are known without decoding the body of a message.
 
 use kafkascope_base::time::Time;
-use kafkascope_query::filter::{EnvelopeGetter, EnvelopeValue, Field, FieldType, Getter, UNKNOWN};
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::filter::{EnvelopeGetter, EnvelopeValue, Field, FieldType, Getter, UNKNOWN, WholeGetter};
 
 use super::Reader;
 use crate::grouping::dimension::Origin;
@@ -20,6 +21,8 @@ impl Reader<'_, '_> {
                 self.nest.set(number, time_atom(interval_start));
             } else if let Getter::Envelope(getter) = dimension.field.getter() {
                 self.set_single_value(number, dimension.ty, getter);
+            } else if let Getter::Whole(getter) = dimension.field.getter() {
+                self.set_whole(number, getter);
             } else if let Field::Wireshark(field) = dimension.field
                 && let Some(value) = field.number_in(message)
             {
@@ -36,6 +39,9 @@ impl Reader<'_, '_> {
             if let Field::Wireshark(field) = dimension.field {
                 self.set_texts(number, field.texts_in(message, (start, &zone), self.options.show_secrets));
             }
+            if let Getter::Whole(getter) = dimension.field.getter() {
+                self.set_whole(number, getter);
+            }
             let Getter::Envelope(getter) = dimension.field.getter() else { continue };
             match getter {
                 EnvelopeGetter::Packets => {
@@ -46,8 +52,9 @@ impl Reader<'_, '_> {
                 }
                 // As text, a time keeps its nanoseconds.
                 EnvelopeGetter::Time(get) if dimension.ty == FieldType::Time => {
+                    let Some(time) = get(message) else { continue };
                     let mut text = String::new();
-                    zone.write(&mut text, get(message));
+                    zone.write(&mut text, time);
                     self.nest.set(number, Atom::text(&text));
                 }
                 EnvelopeGetter::Flag(_)
@@ -56,6 +63,7 @@ impl Reader<'_, '_> {
                 | EnvelopeGetter::Named { .. }
                 | EnvelopeGetter::Text(_)
                 | EnvelopeGetter::Time(_)
+                | EnvelopeGetter::MissingBytes
                 | EnvelopeGetter::Address(_)
                 | EnvelopeGetter::ConnectionNumber
                 | EnvelopeGetter::ClientId => self.set_single_value(number, dimension.ty, getter),
@@ -78,6 +86,13 @@ impl Reader<'_, '_> {
             EnvelopeValue::Address(address) => Atom::Address(address.ip(), Some(address.port())),
         };
         self.nest.set(number, atom);
+    }
+
+    fn set_whole(&mut self, number: usize, getter: WholeGetter) {
+        let cell = getter.get(self.message, DecodeOptions { internal_only: false, ..self.options });
+        if !cell.is_empty() {
+            self.nest.set(number, Atom::from(&cell));
+        }
     }
 
     fn set_texts(&mut self, number: usize, texts: impl IntoIterator<Item = String>) {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use kafkascope_protocol::dissect::{Member, Value, Withheld, uuid_text};
-use kafkascope_protocol::protocol::{self, ApiKey, Meaning, Side};
+use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Meaning, Side};
 use kafkascope_query::filter::{Candidate, Field, FieldType, Getter, Reading, Topic, sasl_user, topic_in};
 use kafkascope_query::records::topic_name;
 
@@ -24,19 +24,23 @@ pub(super) struct CoordinatorLookup {
     pub(super) key: Vec<u8>,
 }
 
-impl<'p> Reader<'_, 'p> {
-    /// Gives a number the unit or name that the type of its field calls for.
-    pub(super) fn number(&self, ty: FieldType, value: i64) -> Atom<'p> {
-        match ty {
-            FieldType::Size => Atom::Size(value),
-            FieldType::Duration | FieldType::DurationInMilliseconds => Atom::Duration(value),
-            FieldType::Timestamp => Atom::timestamp(value),
-            FieldType::Code(enumeration) => {
-                let code = self.options.catalog.enumerations().by_name(enumeration).and_then(|codes| codes.code(value));
-                code.map_or(Atom::Int(value), |code| Atom::text(&code.name))
-            }
-            _ => Atom::Int(value),
+/// Gives a number the unit or name that the type of its field calls for.
+pub(super) fn number(catalog: &Catalog, ty: FieldType, value: i64) -> Atom<'_> {
+    match ty {
+        FieldType::Size => Atom::Size(value),
+        FieldType::Duration | FieldType::DurationInMilliseconds => Atom::Duration(value),
+        FieldType::Timestamp => Atom::timestamp(value),
+        FieldType::Code(enumeration) => {
+            let code = catalog.enumerations().by_name(enumeration).and_then(|codes| codes.code(value));
+            code.map_or(Atom::Int(value), |code| Atom::text(&code.name))
         }
+        _ => Atom::Int(value),
+    }
+}
+
+impl<'p> Reader<'_, 'p> {
+    pub(super) fn number(&self, ty: FieldType, value: i64) -> Atom<'p> {
+        number(self.options.catalog, ty, value)
     }
 
     /// The value of a field or array element.

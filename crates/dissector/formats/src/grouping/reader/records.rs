@@ -15,6 +15,7 @@ use kafkascope_render::json;
 use kafkascope_traffic::conversation::Message;
 
 use super::Reader;
+use super::rows::Place;
 use crate::grouping::dimension::{Level, Origin};
 use crate::grouping::key::Atom;
 use crate::grouping::part::Record;
@@ -82,6 +83,9 @@ impl<'p> Reader<'_, 'p> {
         {
             self.error(code, false);
         }
+        if let Some(values) = &self.row_values {
+            values.set(Place { batch_start: start, record: None }, self.nest);
+        }
         let info = batch.map(|(info, _)| info);
         self.batch = Some(OpenBatch { start, info, base_offset: history.offset, records: 0, has_selected: false });
     }
@@ -107,8 +111,12 @@ impl<'p> Reader<'_, 'p> {
             batch.has_selected |= is_selected;
             self.nest.change(|node| node.is_selected = Some(is_selected));
         }
-        if batch.info.is_some_and(BatchInfo::is_control) && !self.grouping.lists {
+        let counts_markers = || self.grouping.lists || self.grouping.has(|dimension| dimension.field == Field::Control);
+        if batch.info.is_some_and(BatchInfo::is_control) && !counts_markers() {
             return;
+        }
+        if let Some(values) = &self.row_values {
+            values.set(Place { batch_start: batch.start, record: Some(position) }, self.nest);
         }
         let head = RecordHead { offset, timestamp, captured: self.message.time };
         let log_offset = head.log_offset(self.message.side(), batch.info, batch.base_offset, position.into());
@@ -133,6 +141,8 @@ impl<'p> Reader<'_, 'p> {
                 | Origin::Record
                 | Origin::Interval(_)
                 | Origin::Envelope
+                | Origin::Row
+                | Origin::Exchange
                 | Origin::Body
                 | Origin::Part(_)
                 | Origin::Inside => None,
@@ -225,11 +235,11 @@ impl<'p> Reader<'_, 'p> {
         if let Some(number) = self.whole(part) {
             self.nest.set(number, Atom::Text(bytes));
         }
-        if self.grouping.targets.iter().all(|target| target.part != part) {
+        if self.targets.iter().all(|target| target.part != part) {
             return;
         }
         if record::looks_like_json(bytes) {
-            DatumMatcher::new(self.nest, &self.grouping.targets, part).json(bytes);
+            DatumMatcher::new(self.nest, &self.targets, part).json(bytes);
         } else if let Some(decoders) = self.options.decoders
             && !decoders.has_registry()
             && likely_id(bytes).is_some()
@@ -264,8 +274,8 @@ impl<'p> Reader<'_, 'p> {
                 self.set_json(0, number, &text);
             }
         }
-        if self.grouping.targets.iter().any(|target| target.part == part) {
-            problem = datum::emit(value, &mut DatumMatcher::new(self.nest, &self.grouping.targets, part));
+        if self.targets.iter().any(|target| target.part == part) {
+            problem = datum::emit(value, &mut DatumMatcher::new(self.nest, &self.targets, part));
         }
         if let Some(problem) = problem {
             problem.tally().add();
