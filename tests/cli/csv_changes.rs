@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::kafkascope;
 
 /// Four of them have control characters or are formulas. The others only look like what those become.
-const TEXTS: [&str; 8] = ["a\nb", r"a\nb", "+49 171", "'+49 171", "a\u{200b}", " =1", "-12.5", "say \"a,b\""];
+const TEXTS: [&str; 8] = ["a\n\tb", r"a\n\tb", "+49 171", "'+49 171", "a\u{200b}", " =1", "-12.5", "say \"a,b\""];
 /// Enough for the rows to be shared among threads.
 const REQUESTS: usize = 500;
 
@@ -33,7 +33,7 @@ fn run(line: &str, capture: &[u8]) -> (Vec<u8>, String) {
 #[test]
 fn keys_and_values_can_be_restored() {
     let (table, _) = run("export --records --fields key,key_bytes,value,value_bytes --format csv", &capture("c"));
-    assert_eq!(table.split(|byte| *byte == b'\n').count(), 1 + TEXTS.len() * REQUESTS + 1);
+    assert_eq!(csv::Reader::from_reader(&*table).records().count(), TEXTS.len() * REQUESTS);
     let restore = |text: &str, bytes: &str| match bytes {
         "" => text.to_owned(),
         _ => String::from_utf8(BASE64_STANDARD.decode(bytes).unwrap()).unwrap(),

@@ -209,23 +209,24 @@ fn only_printed_records_count_as_undecoded() {
 }
 
 #[test]
-fn key_is_that_of_a_record_unless_it_selects_records_as_an_api_key() {
+fn key_is_that_of_a_record_where_the_rows_are_records() {
     const HINT: &str = "key is the API key here; for the key of a record, use records.key";
     let mut conversation = Conversation::new();
     conversation.produce("orders", &[(Some(b"4711"), Some(b"a")), (Some(b"3"), Some(b"b")), (Some(b"k"), Some(b"c"))]);
-    for (filter, values, has_hint) in [
-        ("key=4711", "a\n", false),
-        ("key=3", "b\n", false),
-        ("key=k", "c\n", false),
-        ("key!=k", "a\nb\n", false),
-        ("key in {3, k} value=b", "b\n", false),
-        ("key contains 71", "a\n", false),
-        ("key=0", "a\nb\nc\n", true),
-        ("key=Produce", "a\nb\nc\n", true),
-        ("key!=0", "", true),
+    conversation.produce("orders", &[(Some(b"0"), Some(b"d"))]);
+    for (filter, values) in [
+        ("key=4711", "a\n"),
+        ("key=3", "b\n"),
+        ("key=k", "c\n"),
+        ("key!=k", "a\nb\nd\n"),
+        ("key in {3, k} value=b", "b\n"),
+        ("key contains 71", "a\n"),
+        ("key=0", "d\n"),
+        ("key=Produce", ""),
+        ("api_key=0", "a\nb\nc\nd\n"),
     ] {
         let (records, notes) = conversation.output(&["records", "--format", "value", "-f", filter]);
-        assert_eq!((&*records, notes.contains(HINT)), (values, has_hint), "{filter}: {notes}");
+        assert_eq!((&*records, notes.contains(HINT)), (values, false), "{filter}: {notes}");
     }
     assert!(conversation.output(&["list", "-f", "key=4711"]).1.contains(HINT));
     assert!(conversation.output(&["list", "-f", "key=Prodce"]).1.contains("did you mean Produce"));

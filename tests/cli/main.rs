@@ -23,6 +23,7 @@ mod bytes;
 mod check;
 mod clusters;
 #[cfg(unix)]
+mod columns;
 mod comparisons;
 #[cfg(unix)]
 mod completions;

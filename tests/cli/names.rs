@@ -83,7 +83,8 @@ fn every_name_of_a_field_is_a_column_whose_values_select_their_messages() {
     let of_messages = FIELDS.iter().filter(|info| info.is_of_messages());
     let names = of_messages.flat_map(|info| [info.name].into_iter().chain(info.other_names()));
     // `key` is only for filters. The others are rounded, have no unit, or are text with wildcards.
-    let is_unfit = |name: &str| ["key", "records.age", "summary"].contains(&name) || has_form_in_milliseconds(name);
+    let is_unfit =
+        |name: &str| ["key", "records.age", "summary", "body", "hex"].contains(&name) || has_form_in_milliseconds(name);
     let names: Vec<&str> = names.filter(|name| !is_unfit(name)).collect();
     for names in names.chunks(60) {
         let tables = captures.map(|capture| rows(&format!("export --names --fields {}", names.join(",")), capture));
@@ -180,7 +181,7 @@ fn columns_of_tables_work_in_filters() {
 fn the_columns_of_a_table_select_its_rows() {
     const TOUR: &str = "captures/tour.pcapng";
     type IsSelected = fn(&Value) -> bool;
-    let cases: [(&str, &str, IsSelected); 9] = [
+    let cases: [(&str, &str, IsSelected); 17] = [
         ("records", "topic=txn aborted", |row| row["topic"] == "txn" && row["aborted"] == true),
         ("records", "action=fetched or tombstone", |row| row["action"] == "fetched" || row["tombstone"] == true),
         ("records", "error=INVALID_RECORD", |row| row["error"] == "INVALID_RECORD"),
@@ -191,6 +192,16 @@ fn the_columns_of_a_table_select_its_rows() {
             row["api"] == "Produce" && row["request_size"].as_u64() > Some(1000)
         }),
         ("exchanges", "outcome!=answered", |row| row["outcome"] != "answered"),
+        ("records", "aborted or client_id=old-p", |row| row["aborted"] == true || row["client_id"] == "old-p"),
+        ("records", "not aborted not control", |row| row["aborted"] != true && row["control"].is_null()),
+        ("records", "aborted=null", |row| row["aborted"].is_null()),
+        ("batches", "size>600 records>5", |row| row["size"].as_u64() > Some(600) && row["records"].as_u64() > Some(5)),
+        ("batches", "control or response.size=0", |row| row["control"] == true),
+        ("batches", "request.size>0", |row| row["type"] == "request"),
+        ("exchanges", "outcome!=answered or api=Fetch", |row| row["outcome"] != "answered" || row["api"] == "Fetch"),
+        ("fields", "api=Produce (offset=4 or path=body.acks)", |row| {
+            row["api"] == "Produce" && (row["offset"] == 4 || row["path"] == "body.acks")
+        }),
         ("fields", "path=body.acks", |row| row["path"] == "body.acks"),
     ];
     for (table, filter, is_selected) in cases {
@@ -205,10 +216,10 @@ fn the_columns_of_a_table_select_its_rows() {
     let late = rows("export --records --fields end_to_end_ms -f end_to_end_ms>1686", "captures/44-java-txn.pcap");
     assert!(late.contains(&json!({"end_to_end_ms": 1686.07})));
     assert!(late.iter().all(|row| row["end_to_end_ms"].as_f64() > Some(1686.0)));
-    assert!(
-        stderr_of_usage_error(&["records", "-f", "action=fetched or topic=a", TOUR]).contains("only `and` can join")
-    );
-    assert!(stderr_of_usage_error(&["list", "-f", "outcome=answered", TOUR]).contains("export --table exchanges"));
+    assert!(stderr_of_usage_error(&["list", "-f", "outcome=answered", TOUR]).contains("list --exchanges"));
+    for filter in ["not aborted", "control", "action=fetched", "value_schema=4"] {
+        assert!(stderr_of_usage_error(&["list", "-f", filter, TOUR]).contains("`kafkascope records`"), "{filter}");
+    }
 }
 
 #[test]
@@ -227,16 +238,9 @@ fn an_exchange_without_a_response_has_the_number_of_its_request() {
 }
 
 #[test]
-fn a_note_says_where_a_name_or_a_count_is_not_about_rows() {
-    for (line, note) in [
-        ("export --table fields -f offset=4", "offset is a field of the message"),
-        ("export --table batches -f size>600", "size is a field of the message"),
-        ("export --records -f action=fetched -c 3", "--count counts messages"),
-        ("records -f (aborted)or(offset=1)", "the filter is read as one for messages"),
-    ] {
-        let notes = stderr(&line.split(' ').chain([TRANSACTIONS]).collect::<Vec<_>>());
-        assert!(notes.contains(note), "{line}: {notes}");
-    }
+fn a_note_says_where_a_count_is_not_about_rows() {
+    let notes = stderr(&["export", "--table", "fields", "-f", "path=body.acks", "-c", "3", TRANSACTIONS]);
+    assert!(notes.contains("--count counts messages"), "{notes}");
 }
 
 #[test]
@@ -271,7 +275,7 @@ fn values_work_as_they_are_printed() {
 #[test]
 fn headings_alone_are_still_text() {
     assert_eq!(selected("no records", SMALL), selected("\"no\" records", SMALL));
-    assert!(selected("message", SMALL).is_empty());
+    assert!(selected("number", SMALL).is_empty());
 }
 
 #[test]
@@ -357,12 +361,14 @@ fn a_binary_value_is_no_tombstone() {
 fn a_name_of_several_fields_says_which_have_matched() {
     let file = odd_records();
     let capture = file.path().to_str().unwrap();
-    for command in [&["list"][..], &["records"], &["list", "--exchanges"], &["stats"]] {
+    for command in [&["list"][..], &["list", "--exchanges"], &["stats"]] {
         let notes = |filter| stderr(&[command, &["-f", filter, capture]].concat());
         assert!(notes("value=null").contains("has matched headers.value and records.value\n"), "{command:?}");
         assert!(notes("value=text").contains("has matched records.value\n"), "{command:?}");
         assert!(!notes("records.value=null").contains("several"), "{command:?}");
     }
+    // Among records, it is their own.
+    assert_eq!(rows("export --records --fields key -f value=null", capture), [json!({"key": "tomb"})]);
 }
 
 #[test]

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use clap::{Arg, Command};
 use kafkascope_formats::ndjson::{PastedMessage, write_pasted};
+use kafkascope_formats::tables::Table;
 use kafkascope_paste::explain::{Finding, Hint, explain};
 use kafkascope_protocol::dissect::{DecodeOptions, Tree, dissect, dissect_payload};
 use kafkascope_protocol::protocol::{Catalog, Side};
@@ -63,11 +64,11 @@ fn uses_of(command: &str, option: &Arg) -> Vec<String> {
         _ if !option.get_action().takes_values() => return vec![format!("--{name}")],
         _ if !declared.is_empty() => declared.iter().map(|value| value.get_name().to_owned()).collect(),
         ("list" | "export", "fields") => {
-            // Only filters have these.
-            let names =
-                FIELDS.iter().map(|field| field.name).filter(|name| !["frame", "resent", "unanswered"].contains(name));
-            vec![names.collect::<Vec<_>>().join(",")]
+            let names: Vec<_> = FIELDS.iter().filter(|field| field.is_of_messages()).map(|field| field.name).collect();
+            // One command can't have all of them.
+            names.chunks(60).map(|names| names.join(",")).collect()
         }
+        ("records", "fields") => vec![Table::Records.column_names().collect::<Vec<_>>().join(",")],
         ("stats", "by") => vec!["topic,group,client_id,error".to_owned()],
         ("show", "packet") => vec!["1-".to_owned()],
         ("export", "columns") => vec!["body.topics,body.brokers,body.errorMessage --table messages".to_owned()],

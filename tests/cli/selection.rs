@@ -18,7 +18,7 @@ use kafkascope::Capture;
 use kafkascope_index::matching::{Follower, follow};
 use kafkascope_index::{Indexer, MessageIndex};
 use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_query::filter::{FIELDS, Field, Filter, Source};
+use kafkascope_query::filter::{FIELDS, Field, Filter, Getter, Source};
 
 use kafkascope_testing::{catalog, random_trials, report};
 use kafkascope_traffic::capture::{Captures, Reread};
@@ -197,8 +197,11 @@ fn the_reference_has_values_for_every_field_of_the_body() {
     let captures = [TRANSACTIONS, "captures/44-franz-sasl-scram256.pcap"].map(Traffic::read);
     let exchanges = captures.iter().flat_map(|traffic| &traffic.exchanges);
     let entries: Vec<_> = exchanges.flat_map(Exchange::messages).flat_map(|message| &message.entries).collect();
-    let is_in_json =
-        |field: &Field| matches!(field.source(), Source::Body | Source::Connection) && *field != Field::Summary;
+    // The laws of columns cover the fields that describe a message as a whole.
+    let is_in_json = |field: &Field| {
+        matches!(field.source(), Source::Body | Source::Connection)
+            && !matches!(field.getter(), Getter::Summary | Getter::Whole(_))
+    };
     let lacks_values = |field: &Field| !entries.iter().any(|entry| entry.name.is(field));
     let lacking = FIELDS.iter().filter(|info| is_in_json(&info.field) && lacks_values(&info.field));
     // No broker in these captures has quotas.

@@ -62,6 +62,21 @@ fn filter_sees_values_through_their_schemas() {
 }
 
 #[test]
+fn the_fields_of_records_select_records_and_are_refused_for_messages() {
+    const TRANSACTIONS: &str = "captures/44-java-txn.pcap";
+    let records = |filter| open(TRANSACTIONS).with_filter(filter).unwrap().records().unwrap().map(Result::unwrap);
+    let committed: Vec<_> =
+        records("index>0").filter(|record| record.aborted != Some(true) && !record.is_control).collect();
+    assert!((1..records("index>0").count()).contains(&committed.len()));
+    assert_eq!(records("not aborted not control").collect::<Vec<_>>(), committed);
+
+    let mut messages = open(TRANSACTIONS).with_filter("not aborted").unwrap();
+    assert!(matches!(messages.next(), Some(Err(Error::Filter { .. }))));
+    assert!(messages.next().is_none());
+    assert!(matches!(open(TRANSACTIONS).with_filter("aborted").unwrap().analyze(), Err(Error::Filter { .. })));
+}
+
+#[test]
 fn misuse_is_an_error() {
     let error = open(TOUR).with_filter("api=Prodcue").err().unwrap();
     assert!(matches!(error, Error::Filter { .. }) && error.to_string().contains("Produce"), "{error}");

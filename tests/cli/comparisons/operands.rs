@@ -3,14 +3,18 @@
 use std::net::SocketAddr;
 
 use kafkascope_base::time::Time;
-use kafkascope_query::filter::{Condition, FIELDS, FieldType, Filter, Operand, Operator};
+use kafkascope_query::filter::{Condition, FIELDS, FieldType, Filter, Operand, Operator, RowKind};
 use kafkascope_query::zone::Zone;
 use kafkascope_testing::{catalog, seeded};
 
 use super::{NO_NUMBERS, ORDERINGS, Quarters, holds, spelling};
 
 fn parse(text: &str) -> Result<Condition, String> {
-    let filter = Filter::parse(text, catalog(), &Zone::utc()).map_err(|error| error.message)?;
+    parse_for(RowKind::Messages, text, &Zone::utc())
+}
+
+fn parse_for(rows: RowKind, text: &str, zone: &Zone) -> Result<Condition, String> {
+    let filter = Filter::parse_for(rows, text, catalog(), zone).map_err(|error| error.message)?;
     Ok(filter.conditions[0].clone())
 }
 
@@ -145,7 +149,8 @@ fn dates_and_durations_have_an_order() {
         (">= 2026", date, true),
         ("in {2026..2027}", date, true),
         ("< 5000", date, false),
-        ("in {2020..2026}", day, false),
+        ("in {2020..2026}", day, true),
+        ("in {2020..2025}", day, false),
         ("in {20000..21000}", day, true),
         ("< 5000", day, false),
         ("> 90s", Operand::Duration(b"100.5s"), true),
@@ -162,6 +167,42 @@ fn dates_and_durations_have_an_order() {
             "{condition} {operand:?}"
         );
     }
+}
+
+#[test]
+fn a_date_is_a_period_that_only_dates_are_compared_with() {
+    const TEXTS: [&str; 9] = [
+        "0001-01-01",
+        "2026-02-28T23:59:59.999Z",
+        "2026-03-01",
+        "2026-03-01 23:30:00",
+        "2026-03-01T23:30:00Z",
+        "2026-03-01T23:30:00-02:00[America/Noronha]",
+        "9999-12-31T23:59:59Z",
+        "unknown",
+        "03/02/2026",
+    ];
+    for (condition, zone, expected) in [
+        ("= 2026-03-01", "UTC", &[2, 3, 4][..]),
+        ("= 2026-03-01", "+01:00", &[1, 2, 3]),
+        ("< 2026-03-01", "UTC", &[0, 1]),
+        ("<= 2026-03-01", "UTC", &[0, 1, 2, 3, 4]),
+        ("> 2026-03-01", "UTC", &[5, 6]),
+        (">= 2026/03/01", "UTC", &[2, 3, 4, 5, 6]),
+        ("> 2026-03-01T23:30", "UTC", &[5, 6]),
+        ("= 2026-03-02T00:30+01:00", "UTC", &[3, 4]),
+        ("<= 2026-02", "UTC", &[0, 1]),
+        ("<= 2026", "UTC", &[0, 1, 2, 3, 4, 5]),
+        ("> 2026", "UTC", &[6]),
+        ("< 9999-12-31", "UTC", &[0, 1, 2, 3, 4, 5]),
+        ("in {2026-02-28..2026-03-01}", "UTC", &[1, 2, 3, 4]),
+        ("in {2025..2026}", "UTC", &[1, 2, 3, 4, 5]),
+    ] {
+        let parsed = parse_for(RowKind::Records, &format!("value.at {condition}"), &zone.parse().unwrap()).unwrap();
+        let met = (0..TEXTS.len()).filter(|at| parsed.accepts(Operand::Text(TEXTS[*at].as_bytes())));
+        assert_eq!(met.collect::<Vec<_>>(), expected, "{condition} in {zone}");
+    }
+    assert!(parse("value.at > 2026-13-01").unwrap_err().contains("expected a date"));
 }
 
 /// How a number is typed for a field, and the operand that it stands for. `None` if the type has no order.
@@ -201,16 +242,19 @@ fn typed_number(ty: FieldType, number: i64, zone: &Zone) -> Option<(String, Oper
 #[test]
 fn typed_fields_have_ranges_or_refuse_them() {
     let (mut random, zone) = (seeded(), Zone::utc());
-    let named = FIELDS
-        .iter()
-        .flat_map(|info| info.forms.iter().map(|form| (form.names[0], form.ty)).chain([(info.name, info.ty)]));
+    // The headers are compared like any other array, by their path.
+    let named = FIELDS.iter().filter(|info| info.ty != FieldType::Headers).flat_map(|info| {
+        let names = info.forms.iter().map(|form| (form.names[0], form.ty)).chain([(info.name, info.ty)]);
+        names.map(|named| (info.rows, named))
+    });
     let paths = [
         ("leaderEpoch", FieldType::Integer),
         ("maxWaitMs", FieldType::Milliseconds),
         ("maxTimestamp", FieldType::Timestamp),
         ("topicData", FieldType::Any),
     ];
-    for (name, ty) in named.chain(paths) {
+    for (rows, (name, ty)) in named.chain(paths.map(|path| (RowKind::Messages, path))) {
+        let parse = |text: &str| parse_for(rows, text, &zone);
         let (low, high) = (random.i64(2..6), random.i64(6..10));
         let Some(((first, _), (last, _))) = typed_number(ty, low, &zone).zip(typed_number(ty, high, &zone)) else {
             assert!(parse(&format!("{name} >= {low}")).unwrap_err().contains("doesn't support"), "{name}");

@@ -274,6 +274,7 @@ fn own(command: &str, option: &str) -> Option<Trial> {
         ("live" | "list", "--exchanges") => flag(Changes("a line for each exchange")),
         ("live" | "list", "--events") => flag(Changes("a line for each change")),
         ("live" | "list" | "export", "--fields") => with("client_ip", Hides("Produce")),
+        ("records", "--fields") => with("key", Hides("produced")),
         ("list", "--fold") => flag(Changes("lines for each client")),
         ("list", "--format") => flag(EachValueDiffers).beside("--fields api"),
         ("stats", "--format") => flag(EachValueDiffers).beside("--by api"),

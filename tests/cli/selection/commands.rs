@@ -122,6 +122,10 @@ impl Trial<'_> {
 
     /// A batch is selected if one of its records is.
     fn compare_batches(&self) -> Option<String> {
+        // Here, these names mean the columns of a batch, which the reference doesn't have. The laws of columns try them.
+        if self.filter.conditions.iter().any(|condition| matches!(condition.field, Field::Size | Field::Records)) {
+            return None;
+        }
         let records = self.traffic.selected_records(self.filter);
         let batches: BTreeSet<_> =
             records.iter().map(|(message, record)| (message.index, &record.place[..3])).collect();

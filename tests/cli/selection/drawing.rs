@@ -1,7 +1,7 @@
 //! Draws filters from the grammar, with the names and values of a capture.
 
 use fastrand::Rng;
-use kafkascope_query::filter::{Field, Filter, quote};
+use kafkascope_query::filter::{Field, Filter, RowKind, quote};
 use kafkascope_query::zone::Zone;
 use kafkascope_testing::catalog;
 use serde_json::Value as Json;
@@ -132,9 +132,14 @@ impl<'d> Drawing<'d> {
             _ => return None,
         };
         // Some names don't take every operator, and some are text or another field to the parser.
-        let filter = Filter::parse(&text, catalog(), &Zone::utc()).ok()?;
         let is_meant = |field: &Field| entry.name.is(field) || *field == Field::Side;
-        filter.conditions.iter().all(|condition| is_meant(&condition.field)).then_some(text)
+        for rows in [RowKind::Messages, RowKind::Records] {
+            let filter = Filter::parse_for(rows, &text, catalog(), &Zone::utc()).ok()?;
+            if !filter.conditions.iter().all(|condition| is_meant(&condition.field)) {
+                return None;
+            }
+        }
+        Some(text)
     }
 
     /// Any end of a path.

@@ -5,7 +5,7 @@ use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::records::{self, RecordsFormat};
 use kafkascope_index::records::{Run, Runs};
 use kafkascope_pipeline::{CaptureInput, Input};
-use kafkascope_query::filter::{Filter, Matcher};
+use kafkascope_query::filter::{Filter, Matcher, RowKind};
 use kafkascope_query::history::{BatchHistory, History, Role};
 use ratatui::buffer::Cell;
 use ratatui::style::Modifier;
@@ -19,7 +19,7 @@ fn printed(ui: &TestUi, path: &Path, filter: &str) -> Vec<String> {
     let catalog = ui.app.index().catalog();
     let decoding = DecodeOptions::new(catalog);
     let filter = (!filter.is_empty()).then(|| {
-        let mut filter = Filter::parse(filter, catalog, &Zone::utc()).unwrap();
+        let mut filter = Filter::parse_for(RowKind::Records, filter, catalog, &Zone::utc()).unwrap();
         filter.resolve_times(ui.app.index().status().first.unwrap(), &|_| None);
         Matcher::new(Arc::new(filter), decoding)
     });

@@ -169,6 +169,16 @@ fn empty_views_say_why() {
 }
 
 #[test]
+fn a_field_of_records_selects_records_and_the_list_says_so() {
+    with_ui(&capture("44-java-txn.pcap"), (160, 24), MONOCHROME, |ui| {
+        ui.press(r#"f "control=ABORT" enter"#);
+        ui.assert_shown(&["control is a field of the table of records, not of messages; see :records"]);
+        ui.press("8");
+        ui.assert_shown(&["ABORT"]);
+    });
+}
+
+#[test]
 fn ladder_folds_repeats_without_losing_messages() {
     with_ui(&root().join("tests/data/groups/rebalance-loop.pcap"), (120, 500), MONOCHROME, |ui| {
         ui.press("4 enter 5 5");

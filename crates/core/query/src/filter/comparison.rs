@@ -84,7 +84,7 @@ impl Condition {
             CellRef::Texts(texts) | CellRef::Names(texts) => {
                 texts.iter().any(|text| self.accepts_text(text.as_bytes()))
             }
-            CellRef::Headers(headers) => self.accepts_count(headers.len().cast_signed() as i64),
+            CellRef::Headers(headers) => self.accepts_count(i64::try_from(headers.len()).unwrap_or(i64::MAX)),
             CellRef::List(cells) => cells.iter().any(|cell| self.accepts_cell(&cell.into())),
         }
     }

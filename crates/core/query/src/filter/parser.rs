@@ -97,7 +97,7 @@ pub(super) fn parse(text: &str, names: Names<'_>, rows: RowKind) -> Result<Filte
     let tokens = tokens(text)?;
     // cmd.exe passes single quotes on, and other quotes get into settings of services.
     if let [(Token::Quoted(inner), _)] = tokens.as_slice()
-        && has_comparison(inner)
+        && has_comparison(inner, rows)
     {
         return parse(inner, names, rows);
     }
@@ -152,12 +152,10 @@ pub(super) fn parse(text: &str, names: Names<'_>, rows: RowKind) -> Result<Filte
 }
 
 /// Whether a text compares a field, so that it is a filter itself.
-fn has_comparison(text: &str) -> bool {
+fn has_comparison(text: &str, rows: RowKind) -> bool {
     tokens(text).unwrap_or_default().array_windows().any(|[(name, _), (operator, _)]| {
         let is_field = |name: &str| {
-            field::find_alone(RowKind::Records, name).is_some()
-                || wireshark::find(name).is_some()
-                || name.starts_with("records.")
+            field::find_alone(rows, name).is_some() || wireshark::find(name).is_some() || name.starts_with("records.")
         };
         matches!((name, operator), (Token::Word(name), Token::Compare(_)) if is_field(name))
     }) && text.contains(['=', '<', '>', '{', '≠', '≤', '≥'])

@@ -70,6 +70,8 @@ fn csv_has_one_field_and_no_formula() {
     for (text, seen) in texts() {
         let mut line = Vec::new();
         csv(&mut line, &text);
+        // The texts have no letters that could follow a backslash in this way.
+        let seen = seen.replace("\\n", "\n").replace("\\r", "\r");
         let expected = if formula.is_match(&seen) && !harmless.is_match(&seen) { format!("'{seen}") } else { seen };
         for delimiter in *b",;\t" {
             let reader = ::csv::ReaderBuilder::new().has_headers(false).delimiter(delimiter).from_reader(&*line);

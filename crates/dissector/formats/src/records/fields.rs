@@ -19,8 +19,7 @@ pub(super) fn write(out: &mut Vec<u8>, row: &Row<'_, '_>, is_for_terminal: bool)
         // kcat splits a line at its first tab, so the last value may have more.
         let is_kept = |character: char| match character {
             '\t' => is_last && !is_for_terminal,
-            _ if is_for_terminal => !is_unsafe(character),
-            _ => !character.is_control(),
+            _ => !is_unsafe(character),
         };
         let escaped = match &cell {
             CellRef::Text(text) if !text.chars().all(is_kept) => Some(text.as_bytes()),
