@@ -109,12 +109,12 @@ pub(super) fn columns(names: &[String], context: &Context) -> anyhow::Result<Opt
     FieldColumns::new(names, context.input.catalog).map(Some).map_err(anyhow::Error::msg).context("invalid --fields")
 }
 
-/// The lines about a field in `--filter help`. Only those that suit a column of `list` start at the margin.
+/// The lines about a field in `--filter help`. The fields of other rows, and those with a whole message, are indented.
 fn help_of(info: &FieldInfo) -> String {
     let is_long =
         matches!(info.field.getter(), Getter::Whole(WholeGetter { value: WholeValue::Body | WholeValue::Hex, .. }));
-    let indent = if info.is_of_messages() && !is_long { "" } else { "  " };
-    let name_width = if info.is_of_messages() { 16 } else { 21 };
+    let indent = if info.rows == RowKind::Messages && !is_long { "" } else { "  " };
+    let name_width = if info.rows == RowKind::Messages { 16 } else { 21 };
     let others: Vec<&str> = info.other_names().collect();
     let mut clauses = vec![info.about.to_owned()];
     if info.field.source() == Source::Exchange {

@@ -21,6 +21,7 @@ const CAPTURES: &[&[&str]] = &[
     &["captures/44-java-txn-lost.pcap"],
     &["captures/44-java-failover.pcap"],
     &["captures/tour.pcapng"],
+    &["captures/44-java-txn.pcap", "--decode", "*:key=long"],
 ];
 
 fn export(table: Table, options: &[&str], capture: &[&str]) -> Vec<Value> {
@@ -48,11 +49,26 @@ fn typed(cell: &Value) -> Option<String> {
     }
 }
 
+/// A record whose key has a readable form, and one that announces a header that isn't there.
+fn rare_records() -> tempfile::NamedTempFile {
+    let day = json!({"schema": {"type": "int32", "name": "org.apache.kafka.connect.data.Date"}, "payload": 20_717});
+    let mut capture = produced(&[json!([{"key": day.to_string()}, {"value": "last"}])]);
+    let value = capture.windows(4).position(|bytes| bytes == b"last").unwrap();
+    capture[value + 4] = 2;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, capture).unwrap();
+    file
+}
+
 /// Tries each column in the first capture in which it has a value.
 fn check_filters(table: Table) {
     let mut untried: BTreeSet<&str> = table.column_names().collect();
     let mut failures = Vec::new();
-    for capture in CAPTURES {
+    let generated = rare_records();
+    for capture in CAPTURES.iter().copied().chain([&[generated.path().to_str().unwrap()][..]]) {
+        if untried.is_empty() {
+            break;
+        }
         let rows = export(table, &[], capture);
         for name in untried.extract_if(.., |name| rows.iter().any(|row| has_value(&row[*name]))) {
             let mut check = |filter: String, is_selected: &dyn Fn(&Value) -> bool| {

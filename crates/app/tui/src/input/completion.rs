@@ -126,8 +126,8 @@ mod tests {
         for (text, start, words) in [
             ("lat", 0, "latency"),
             ("latency", 0, ""),
-            ("not (top", 5, "topic"),
-            ("-prod", 1, "producer_id|Produce"),
+            ("not (top", 5, "topic|topic_id"),
+            ("-prod", 1, "producer_id|producer_epoch|Produce"),
             ("api=joi", 4, "JoinGroup"),
             ("error == not_l", 9, "NOT_LEADER_OR_FOLLOWER"),
             ("topic == ", 9, "\"order status\"|orders"),

@@ -121,7 +121,7 @@ pub struct Form {
 impl FieldInfo {
     /// Whether each message by itself can have a value, so that it works in all commands.
     pub fn is_of_messages(&self) -> bool {
-        self.rows == RowKind::Messages
+        self.rows == RowKind::Messages && self.field.source() != Source::Exchange
     }
 
     /// All names but the main one.

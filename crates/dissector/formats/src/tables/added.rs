@@ -46,6 +46,7 @@ impl Added {
         match fields.map_or(&[][..], |fields| fields.values(column)) {
             [] => AddedValue::NULL,
             values if is_repeated && format == TableFormat::Ndjson => AddedValue::List(values.to_vec()),
+            [Cell::Text(text)] if is_repeated => AddedValue::One(Cell::text(&list_item(text))),
             // A column of Parquet has one type.
             [value] if ty != ColumnType::Text || !format.is_binary() => AddedValue::One(value.clone()),
             values => {

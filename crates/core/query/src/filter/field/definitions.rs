@@ -286,6 +286,18 @@ fields! {
         only_in: Response,
         getter: Getter::Body(throttle),
     }
+    Unanswered {
+        name: "unanswered",
+        about: "request without a response",
+        ty: FieldType::Flag,
+        getter: Getter::Exchange(|exchange| CellRef::Flag(exchange.is_unanswered)),
+    }
+    Resent {
+        name: "resent",
+        about: "request with batches that were sent before",
+        ty: FieldType::Flag,
+        getter: Getter::Exchange(|exchange| CellRef::Flag(exchange.resends.is_some())),
+    }
     Topic {
         name: "topic",
         also: ["topics"],
@@ -495,18 +507,6 @@ fields! {
     }
 
     [Exchanges]
-    Unanswered {
-        name: "unanswered",
-        about: "request without a response",
-        ty: FieldType::Flag,
-        getter: Getter::Exchange(|exchange| CellRef::Flag(exchange.is_unanswered)),
-    }
-    Resent {
-        name: "resent",
-        about: "request with batches that were sent before",
-        ty: FieldType::Flag,
-        getter: Getter::Exchange(|exchange| CellRef::Flag(exchange.resends.is_some())),
-    }
     Outcome {
         name: "outcome",
         about: "how the exchange ended, such as answered or no answer",

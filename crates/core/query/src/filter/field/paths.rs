@@ -196,8 +196,10 @@ pub(in crate::filter) fn misfit(
 pub(super) fn is_in_contents(path: &JsonPath, catalog: &Catalog) -> bool {
     if path.is_from_root {
         let is_body = |schema: &Schema| is_message(schema) || &*schema.name == SASL_TOKEN;
-        return record::split_path(path).is_some()
-            || leads_into_contents(&path.keys, is_body, catalog)
+        // No schema of ours has the names inside of a key or value.
+        let inside = record::split_path(path).map_or(0, |(_, names)| names.len());
+        let keys = path.keys.get(..path.keys.len() - inside).unwrap_or_default();
+        return leads_into_contents(keys, is_body, catalog)
             || catalog.schemas().any(|schema| is_data(schema) && is_body(schema) && has_path(schema, path, |_| true));
     }
     let is_in_data =
@@ -220,7 +222,10 @@ fn leads_into_contents(keys: &[Box<str>], is_outer: fn(&Schema) -> bool, catalog
         if !catalog.schemas().any(|schema| is_outer(schema) && has_path(schema, &outer, holds_contents)) {
             return false;
         }
-        catalog.schemas().any(|schema| is_data(schema) && has_path(schema, &inner, |_| true))
+        // The schemas of records have them in an array, which has no key of its own in JSON.
+        let in_array = |array: &str| JsonPath::from_root([&[array.into()], inner.keys.as_slice()].concat());
+        let paths = [in_array("batches"), in_array("messages"), inner.clone()];
+        catalog.schemas().any(|schema| is_data(schema) && paths.iter().any(|path| has_path(schema, path, |_| true)))
             || leads_into_contents(&inner.keys, is_data, catalog)
     })
 }

@@ -64,7 +64,7 @@ impl<'t> Parser<'t> {
             (Some(info), NULL) if let Some(is_known) = not_null(&info, is_quoted) => {
                 negation(self.condition(is_known, place.clone())?)
             }
-            (Some(info @ FieldInfo { ty: FieldType::Count, .. }), "true" | "false") => {
+            (Some(info), "true" | "false") if info.ty == FieldType::Count || info.field == Field::Control => {
                 let has_any = self.condition(has_value(info.field, info.ty), place.clone())?;
                 if value == "true" { has_any } else { negation(has_any) }
             }
