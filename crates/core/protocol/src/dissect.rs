@@ -101,9 +101,9 @@ pub use secrets::shapes::{fits_exactly, is_bare_token, starts_with_header};
 pub(crate) use skip::Skipper;
 pub use token::{MAX_TOKEN, jwt_json, sasl_name};
 pub use topics::{
-    BrokerIdentity, ClusterKey, Contradiction, Evidence, Inference, Inferences, LateNames, Lifetime, LookAhead,
-    MAX_TOPICS, NameHistory, Topic, TopicId, TopicList, TopicNames, ends_topic, has_topic, topic_name, uuid_of,
-    uuid_text, write_uuid,
+    BrokerIdentity, ClusterKey, ConnectionGroups, Contradiction, Evidence, FetchGroups, GroupId, GroupsByConnection,
+    Inference, Inferences, LateNames, Lifetime, LookAhead, MAX_TOPICS, NameHistory, Topic, TopicId, TopicList,
+    TopicNames, ends_topic, has_topic, topic_name, uuid_of, uuid_text, write_uuid,
 };
 pub use tree::{Children, Node, NodeKind, Tree, TreeMemory};
 pub use validate::{Carrier, Flaw, Gravity, ReadRecord, Validation, Validator, validate};

@@ -18,6 +18,7 @@ mod parse;
 mod payload;
 mod plan;
 mod release;
+mod resource;
 mod routine;
 mod schema;
 mod secrets;
@@ -38,6 +39,8 @@ pub use plan::{
     Struct, StructId, Symbols, TopicField, Type, Union, json_name,
 };
 pub use release::{FirstRelease, ReleaseCell, ReleaseRow, Releases};
+pub use resource::ResourceField;
+pub(crate) use resource::ResourcePart;
 pub use routine::Routine;
 pub use schema::{Primitive, Schema, SchemaError, SchemaField, SchemaKind, SchemaStruct, TypeName, VersionRange};
 pub(crate) use secrets::Sensitivity;

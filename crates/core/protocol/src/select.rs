@@ -5,10 +5,12 @@
 
 mod path;
 mod plan_map;
+mod resources;
 mod selection;
 mod topics;
 
 pub use path::FieldPath;
 pub use plan_map::PlanMap;
+pub use resources::{Resource, ResourceReader};
 pub use selection::{FieldConsumer, FieldValue, ScopeId, Selection, Selector};
 pub use topics::{TopicIdReader, TopicKey, TopicReader};

@@ -5,6 +5,7 @@
 
 mod brokers;
 mod clusters;
+mod fetch_groups;
 mod history;
 mod inferred;
 mod lifetime;
@@ -24,6 +25,7 @@ use kafkascope_base::time::Time;
 
 pub use self::brokers::BrokerIdentity;
 pub use self::clusters::ClusterKey;
+pub use self::fetch_groups::{ConnectionGroups, FetchGroups, GroupId, GroupsByConnection};
 pub use self::history::NameHistory;
 pub use self::inferred::{Inference, Inferences};
 pub use self::lifetime::Lifetime;
@@ -52,6 +54,7 @@ pub struct TopicNames {
     /// How many of the [`LateNames`] it has learned.
     late_names_taken: usize,
     inferences: Option<Inferences>,
+    fetch_groups: Option<FetchGroups>,
 }
 
 #[derive(Debug, Default)]

@@ -44,12 +44,17 @@ static ROWS: LazyLock<Vec<(&str, &str, Meaning)>> = LazyLock::new(|| {
     let row = |line: &'static str| {
         let mut columns = line.split('\t');
         let (field, ty, name) = (columns.next()?, columns.next()?, columns.next()?);
-        Some((field, ty, NAMES.iter().find(|(known, _)| *known == name)?.1))
+        Some((field, ty, Meaning::named(name)?))
     };
     TABLE.lines().filter_map(row).collect()
 });
 
 impl Meaning {
+    /// The meaning with a name in the tables of `schemas/`.
+    pub(super) fn named(name: &str) -> Option<Self> {
+        NAMES.iter().find(|(known, _)| *known == name).map(|(_, meaning)| *meaning)
+    }
+
     /// Looks up a field. `path` is `Message.Field.Field`, and `ty` is written as in a schema.
     pub(super) fn of(path: &str, ty: &str, entity: Option<&str>, has_error_codes: bool) -> Option<Self> {
         let is_field = |field: &str| match field.split_at_checked(1) {

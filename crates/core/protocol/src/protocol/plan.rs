@@ -12,6 +12,7 @@ pub use value::{Encoding, Form, Logical, Semantic, Symbols, Union};
 use super::header::header_version;
 use super::meaning::Meaning;
 use super::payload::FieldRole;
+use super::resource::{ResourceField, mark_resource_fields};
 use super::schema::{Primitive, Schema, SchemaField, SchemaKind, TypeName};
 use super::traits::{EnumerationId, FieldTraits, Secret};
 
@@ -148,6 +149,8 @@ pub struct Field {
     pub prefix: Option<Box<str>>,
     /// Set if the field identifies a topic.
     pub topic: Option<TopicField>,
+    /// Set if the field is one of those that name the resource of a setting, an ACL or a lookup.
+    pub resource: Option<ResourceField>,
     /// Description from the schema file.
     pub about: Option<Box<str>>,
     /// What the value refers to, such as `topicName`.
@@ -513,6 +516,7 @@ impl<T: FieldTraits> Builder<'_, T> {
         let mut own: Vec<Field> = present.map(|(index, field)| self.field(field, index as u32, path, depth)).collect();
         let has_topic_id = mark_topic_fields(&mut own);
         mark_configuration_name(&mut own);
+        mark_resource_fields(path, &mut own);
         // A stable sort: fields without a tag come first and keep their order.
         own.sort_by_key(|field| field.tag);
         let untagged = own.iter().filter(|field| field.tag.is_none()).count();
@@ -572,6 +576,7 @@ impl<T: FieldTraits> Builder<'_, T> {
             hidden: field.hidden,
             prefix: field.prefix.clone(),
             topic: None,
+            resource: None,
             about: field.about.clone(),
             entity: field.entity.clone(),
             caption: OnceLock::new(),

@@ -335,6 +335,7 @@ impl ValuePlanBuilder {
             hidden: false,
             prefix: None,
             topic: None,
+            resource: None,
             about,
             entity: None,
             caption: OnceLock::new(),
