@@ -4,6 +4,7 @@
 //! a message; after that, only the fields that it needs are read. Error codes, throttling and faults are added to every
 //! summary.
 
+mod acknowledgements;
 mod anomalies;
 mod errors;
 mod frame;

@@ -6,6 +6,7 @@ use kafkascope_protocol::dissect::{DecodeOptions, Fault, Member, Part, Span, Top
 use kafkascope_protocol::protocol::{Catalog, Field, Plan};
 use kafkascope_protocol::select::{FieldConsumer, FieldValue, ScopeId};
 
+use super::acknowledgements::Acknowledgements;
 use super::anomalies::Anomalies;
 use super::errors::{Role, StructLabels};
 use super::frame::Frame;
@@ -98,6 +99,8 @@ pub(super) struct State<S> {
     /// The enclosing structs that contain error codes.
     labels: Vec<StructLabels>,
     pub(super) throttle_ms: i64,
+    /// `None` unless the message has any.
+    pub(super) acknowledgements: Option<Box<Acknowledgements>>,
     pub(super) anomalies: Anomalies,
 }
 
@@ -118,6 +121,7 @@ impl<S> State<S> {
         self.frames.clear();
         self.labels.clear();
         self.throttle_ms = 0;
+        self.acknowledgements = None;
         self.anomalies.clear();
     }
 
@@ -193,6 +197,9 @@ impl<'p, C: Collector> FieldConsumer<'p, Action> for Interpreter<'_, 'p, C> {
                 self.error_field(role, field, value, span);
             }
             (Action::Throttle, FieldValue::Value(Value::Int(milliseconds)), _) => self.state.throttle_ms = milliseconds,
+            (Action::Acknowledgement(piece), ..) => {
+                self.state.acknowledgements.get_or_insert_default().add(piece, value)
+            }
             (Action::HighWatermark, FieldValue::Value(Value::Int(offset @ 0..)), _) => {
                 self.collector.set_high_watermark(offset);
             }

@@ -2,8 +2,9 @@
 
 use kafkascope_protocol::dissect::Interest;
 use kafkascope_protocol::protocol::{Field, Meaning, Plan, TopicField, Type};
-use kafkascope_protocol::select::{ScopeId, Selection};
+use kafkascope_protocol::select::{FieldPath, ScopeId, Selection};
 
+use super::acknowledgements::{self, Piece};
 use super::errors::Role;
 use super::rule::{Condition, Format, Part, Rule};
 use super::sense::Sense;
@@ -46,6 +47,8 @@ pub(super) enum Action {
     /// Identifies or describes an error.
     Error(Role),
     Throttle,
+    /// A part of what a share consumer acknowledges, which only summaries have.
+    Acknowledgement(Piece),
     /// Offsets of a partition, which only outlines have.
     HighWatermark,
     LastStable,
@@ -93,6 +96,14 @@ impl<'p> Program<'p> {
             }
             self.selection.select_field(scope, high, Action::HighWatermark, Interest::All);
             self.has_watermarks = true;
+        }
+    }
+
+    /// Also reads the acknowledgements in the request of a share consumer.
+    pub(super) fn select_acknowledgements(&mut self) {
+        for (path, piece) in acknowledgements::PATHS {
+            let Some((path, _)) = FieldPath::parse(path) else { return };
+            self.selection.select(ScopeId::TOP, &path, Action::Acknowledgement(piece));
         }
     }
 

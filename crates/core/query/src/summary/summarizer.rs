@@ -151,7 +151,11 @@ impl<'p> Summarizer<'p> {
             if self.has_short_members {
                 rule.shorten_members();
             }
-            Program::new(plan, &rule)
+            let mut program = Program::new(plan, &rule);
+            if matches!(message.key(), Some(ApiKey::SHARE_FETCH | ApiKey::SHARE_ACKNOWLEDGE)) {
+                program.select_acknowledgements();
+            }
+            program
         });
         // A Kerberos token is recognized even if its handshake wasn't captured.
         let has_token = !message.layout.context.mechanism.is_empty()
@@ -165,6 +169,9 @@ impl<'p> Summarizer<'p> {
         program.selection.read((&message.layout, frame), message.size(), &mut interpreter);
         collected.state.anomalies.is_incomplete |= message.lacks_records();
         collected.write(program, &mut self.text);
+        if let Some(acknowledgements) = &collected.state.acknowledgements {
+            acknowledgements.write(&mut self.text, catalog, topics);
+        }
         if let Some(topics) = message.session_topics() {
             let shown = topics.get(..slot::MAX_TEXTS as usize).unwrap_or(&topics);
             for (position, topic) in shown.iter().enumerate() {
