@@ -27,7 +27,7 @@ use kafkascope_protocol::select::TopicIdReader;
 use kafkascope_query::filter::{Filter, Matcher, Source};
 use kafkascope_query::zone::Zone;
 use kafkascope_report::findings::Only;
-use kafkascope_report::inferred_topics;
+use kafkascope_report::inference;
 use kafkascope_traffic::capture::{Captures, Damage, Reread};
 use kafkascope_traffic::conversation::{self, Options};
 use kafkascope_traffic::stream::KeyLog;
@@ -116,8 +116,8 @@ impl Capture {
         self.check_unread()?;
         let mut question = self.take_question();
         check_for_messages(question.filter.as_ref())?;
-        // Any later message of a stream may name a topic that the filter asks for.
-        if question.filter.as_ref().is_some_and(Filter::asks_for_topics) {
+        // Any later message of a stream may show a topic or a group that the filter asks for.
+        if question.filter.as_ref().is_some_and(Filter::needs_inferences) {
             (question.captures, question.early_damage) = question.captures.into_copies(Reread::No, u64::MAX)?;
         }
         Report::new(question, &Only::default())
@@ -194,7 +194,7 @@ impl Question {
         if let (Some(filter), Ok(Some(first))) = (&mut filter, captures.peek_time()) {
             filter.resolve_times(first, &|time| Some(captures.opener()?()?.reaches(time)));
         }
-        let look_ahead = if filter.as_ref().is_some_and(Filter::asks_for_topics) { u64::MAX } else { MAX_AHEAD };
+        let look_ahead = if filter.as_ref().is_some_and(Filter::needs_inferences) { u64::MAX } else { MAX_AHEAD };
         let input = CaptureInput {
             topics: topic_names(&captures, &keys, look_ahead),
             options,
@@ -206,7 +206,8 @@ impl Question {
             on_damage: Box::new(on_damage),
             ..CaptureInput::new(captures, &SCHEMAS)
         };
-        read(Input::Captures(Box::new(inferred_topics::for_filter(input, &SCHEMAS))), decoding)
+        let shows_groups = false;
+        read(Input::Captures(Box::new(inference::prepare(input, &SCHEMAS, shows_groups))), decoding)
     }
 }
 

@@ -228,7 +228,7 @@ const MAN_EXAMPLES: &str = "Examples:
 
 /// Arguments of `list`.
 #[derive(Debug, Default, Args)]
-#[command(after_help = LIST_EXAMPLES, group = ArgGroup::new("has_formats").args(["fold", "fields"]).multiple(true))]
+#[command(after_help = LIST_EXAMPLES, group = ArgGroup::new("has_formats").args(["fold", "fields", "events"]).multiple(true))]
 pub(crate) struct ListArgs {
     #[command(flatten)]
     pub(super) files: Files,
@@ -237,7 +237,7 @@ pub(crate) struct ListArgs {
     pub(crate) exchanges: bool,
     /// Print one line per change, such as a new leader
     ///
-    /// Changes are those of leaders, brokers, topics and errors.
+    /// Changes are those of leaders, brokers, topics, settings, ACLs, offsets and errors.
     #[arg(long, conflicts_with = "exchanges")]
     pub(crate) events: bool,
     /// Print a few lines per client: what it repeats
@@ -247,8 +247,8 @@ pub(crate) struct ListArgs {
     /// shows what those fields did.
     #[arg(long, conflicts_with_all = ["exchanges", "events"])]
     pub(crate) fold: bool,
-    /// Format of --fields or --fold [default: text]
-    #[arg(long, value_name = "FORMAT", hide_short_help = true, requires = "has_formats", conflicts_with = "events")]
+    /// Format of --fields, --fold or --events [default: text]
+    #[arg(long, value_name = "FORMAT", hide_short_help = true, requires = "has_formats")]
     pub(crate) format: Option<ListFormat>,
     /// Print these fields of each message: time,api,topic
     ///
@@ -266,13 +266,7 @@ const LIST_EXAMPLES: &str = "Examples:
 
 impl ListArgs {
     pub(crate) fn format(&self) -> &'static Format {
-        if self.events {
-            &kafkascope_report::events::FORMAT
-        } else if self.exchanges {
-            &exchanges::FORMAT
-        } else {
-            &list::FORMAT
-        }
+        if self.exchanges { &exchanges::FORMAT } else { &list::FORMAT }
     }
 }
 

@@ -69,6 +69,7 @@ pub(super) fn table_printer(layout: TableLayout) -> Printer {
         has_exchanges: layout.table == Table::Exchanges,
         selects_records: layout.table.has_records(),
         is_whole: layout.format.file_type().is_binary(),
+        shows_groups: layout.shows_groups(),
         ..FormatTraits::default()
     };
     let write = if traits.has_exchanges { exchanges::write_table } else { tables::write };

@@ -29,7 +29,7 @@ pub(crate) enum ListFormat {
     /// One line of JSON for each line; with --fold, it has the filter that selects its messages
     #[value(alias = "json")]
     Ndjson,
-    /// Comma-separated values; not for --fold
+    /// Comma-separated values; not for --fold or --events
     Csv,
 }
 

@@ -2,11 +2,13 @@
 
 use anyhow::bail;
 use kafkascope_formats::fold::{self, FoldFormat};
+use kafkascope_formats::grouping::FieldColumns;
 use kafkascope_formats::list::fields;
 use kafkascope_formats::records::{self, RecordsFormat};
 use kafkascope_formats::tables::{Precedence, Table, TableFormat, TableLayout};
 use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_query::filter::Field;
+use kafkascope_report::events;
 
 use super::args::{ListArgs, RecordsArgs};
 use super::context::Context;
@@ -17,6 +19,13 @@ use super::{export, filter};
 pub(super) fn printer(arguments: &ListArgs, context: &Context) -> anyhow::Result<Printer> {
     if arguments.fold {
         return folded(arguments, context);
+    }
+    if arguments.events {
+        return match arguments.format.unwrap_or_default() {
+            ListFormat::Text => Ok(Printer::browsed(&events::FORMAT)),
+            ListFormat::Ndjson => Ok(Printer::browsed(&events::NDJSON)),
+            ListFormat::Csv => bail!("--events has no CSV; use --format ndjson"),
+        };
     }
     let format = match arguments.format.unwrap_or_default() {
         ListFormat::Text => return lines(arguments, context),
@@ -43,6 +52,7 @@ fn folded(arguments: &ListArgs, context: &Context) -> anyhow::Result<Printer> {
         // --count is for a quick look, and the inference needs all messages. A field may have been chosen for the id.
         wants_inferred_names: context.input.count.is_none() && columns.is_none(),
         notes_inferences: format == FoldFormat::Text,
+        shows_groups: columns.as_ref().is_some_and(FieldColumns::shows_groups),
         ..FormatTraits::default()
     };
     Ok(Printer::new(traits, move |input, options, out| fold::write(input, format, columns.as_ref(), options, out)))
@@ -56,7 +66,11 @@ fn lines(arguments: &ListArgs, context: &Context) -> anyhow::Result<Printer> {
         return Ok(Printer::browsed(arguments.format()));
     };
     // An id in the place of a topic's name is still true, but a cluster that is guessed from a part may be wrong.
-    let traits = FormatTraits { is_browsed: !columns.fields().any(Field::is_proven_late), ..FormatTraits::default() };
+    let traits = FormatTraits {
+        shows_groups: columns.shows_groups(),
+        is_browsed: !columns.fields().any(Field::is_proven_late),
+        ..FormatTraits::default()
+    };
     Ok(Printer::new(traits, move |input, options, out| fields::write(input, &columns, options, out)))
 }
 
@@ -64,7 +78,6 @@ pub(super) fn records(arguments: &RecordsArgs, context: &Context) -> anyhow::Res
     if context.output.style.time == Some(TimeFormat::Delta) {
         context.terminal.note("records have no --time delta; their times count from the first packet");
     }
-    let traits = FormatTraits { selects_records: true, ..FormatTraits::browsed() };
     let format = arguments.format;
     let chosen = match format {
         _ if arguments.fields.is_empty() => None,
@@ -77,5 +90,7 @@ pub(super) fn records(arguments: &RecordsArgs, context: &Context) -> anyhow::Res
         export::choose(TableLayout::new(Table::Records, format), &arguments.fields, Precedence::Table, context)
     };
     let layout = chosen.map(choose).transpose()?;
+    let shows_groups = layout.as_ref().is_some_and(TableLayout::shows_groups);
+    let traits = FormatTraits { selects_records: true, shows_groups, ..FormatTraits::browsed() };
     Ok(Printer::new(traits, move |input, options, out| records::write(input, format, layout.clone(), options, out)))
 }

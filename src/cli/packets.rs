@@ -17,7 +17,7 @@ use kafkascope_index::{IndexError, Indexer, MessageIndex};
 use kafkascope_os::signals;
 use kafkascope_pipeline::{Numbers, Summary, fill_in_order};
 use kafkascope_query::filter::Filter;
-use kafkascope_report::inferred_topics;
+use kafkascope_report::inference;
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::learning_brokers_on_demand;
@@ -181,7 +181,7 @@ fn print(
     indexer.with_keys(keys).with_topics(&topics).run(&AtomicBool::new(false));
     interruption::end_of_input();
     if let Some(filter) = &filter {
-        inferred_topics::prepare_index(&index, filter, &AtomicBool::new(false));
+        inference::prepare_index(&index, filter, &AtomicBool::new(false));
     }
     let mut counting = filter.clone();
     let omissions = counting.as_mut().map(Filter::count_omissions);

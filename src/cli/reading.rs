@@ -15,7 +15,7 @@ use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::values::Patience;
 use kafkascope_query::filter::{Filter, Matcher, Source};
-use kafkascope_report::inferred_topics;
+use kafkascope_report::inference;
 use kafkascope_traffic::capture::{Captures, Damage, Reread};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::{conversation, topic_sources};
@@ -118,6 +118,8 @@ pub(super) struct FormatTraits {
     pub(super) wants_inferred_names: bool,
     /// Its output says which names of topics are inferred.
     pub(super) notes_inferences: bool,
+    /// It has a column `group`, which the models have to infer for fetches.
+    pub(super) shows_groups: bool,
 }
 
 impl FormatTraits {
@@ -174,21 +176,25 @@ fn waits_for_end(traits: FormatTraits, context: &Context) -> bool {
 }
 
 /// How many bytes of a stream a command copies to a file before it decodes any, if it does. Only a file can be read ahead,
-/// for names of topics and for ids of clusters.
+/// for names of topics, groups of fetches and ids of clusters.
 fn copy_limit(traits: FormatTraits, context: &Context) -> Option<u64> {
     let input = &context.input;
     if !waits_for_end(traits, context) {
         return None;
     }
-    let filters_topics = input.filter.as_ref().is_some_and(Filter::asks_for_topics);
+    let needs_inferences = traits.shows_groups || input.filter.as_ref().is_some_and(Filter::needs_inferences);
     if let Some(interface) = &input.interface {
         // A report can do without a copy, so that must neither fill the disk nor cost packets. While it is decoded, up to as
         // many bytes again wait in the system's buffer, and connections are given up when that is half full.
         let quarter_of_buffer = (u64::from(interface.buffer) << 20) / 4;
-        return Some(if traits.is_report && !traits.rereads && !filters_topics { quarter_of_buffer } else { u64::MAX });
+        return Some(if traits.is_report && !traits.rereads && !needs_inferences {
+            quarter_of_buffer
+        } else {
+            u64::MAX
+        });
     }
     // The traffic of a proxy, which has no files, is decrypted and stays in memory.
-    (filters_topics && !input.files.is_empty()).then_some(u64::MAX)
+    (needs_inferences && !input.files.is_empty()).then_some(u64::MAX)
 }
 
 /// Reports an unsuitable filter, and unreadable key logs and names of topics, before waiting for packets.
@@ -270,9 +276,9 @@ fn process(
         }),
         ..all
     };
-    selected = inferred_topics::for_filter(selected, input.catalog);
+    selected = inference::prepare(selected, input.catalog, traits.shows_groups);
     if traits.wants_inferred_names && !selected.topics.may_infer() {
-        selected = inferred_topics::on_demand(selected, input.catalog);
+        selected = inference::topics_on_demand(selected, input.catalog);
     }
     let topics = selected.topics.clone();
     let messages = Input::Captures(Box::new(selected));
@@ -341,7 +347,7 @@ fn end_of(summary: &Summary) -> End {
     if summary.input_errors > 0 {
         return End::Damaged;
     }
-    if summary.missed.messages > 0 { End::Partial } else { End::Done }
+    if !summary.missed.is_empty() { End::Partial } else { End::Done }
 }
 
 /// Copies the streams if the command reads them ahead. Also returns the damage that was found by that.
@@ -400,7 +406,7 @@ fn filter_for(traits: FormatTraits, context: &Context) -> anyhow::Result<Option<
 /// How many bytes of the captures are searched for names. A terminal may get an id instead of a name, but never other messages
 /// than a pipe.
 fn look_ahead_limit(traits: FormatTraits, filter: Option<&Filter>, context: &Context) -> u64 {
-    if filter.is_some_and(Filter::asks_for_topics) {
+    if traits.shows_groups || filter.is_some_and(Filter::needs_inferences) {
         u64::MAX
     } else if traits.is_browsed
         && context.output.style.device.is_terminal()

@@ -13,7 +13,7 @@ use kafkascope_index::matching::matching;
 use kafkascope_index::{Indexer, MessageIndex};
 use kafkascope_os::signals;
 use kafkascope_query::filter::Filter;
-use kafkascope_report::inferred_topics;
+use kafkascope_report::inference;
 use kafkascope_report::kafka_traffic::kafka_traffic;
 use kafkascope_traffic::capture::Reread;
 
@@ -55,7 +55,7 @@ pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<En
     interruption::end_of_input();
     is_indexed.store(true, Ordering::Relaxed);
     if let Some(filter) = &filter {
-        inferred_topics::prepare_index(&index, filter, &AtomicBool::new(false));
+        inference::prepare_index(&index, filter, &AtomicBool::new(false));
     }
     let matches = filter.clone().map(|filter| matching(&index, decoding, filter));
     // Matching reads the files again, which can fail too.

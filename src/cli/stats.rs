@@ -25,6 +25,7 @@ pub(super) fn run(arguments: &StatsArgs, context: &Context) -> anyhow::Result<En
     reading::read_as(
         FormatTraits {
             counts_records: query.counts_records(),
+            shows_groups: query.shows_groups(),
             notes_inferences: !query.groups_by_fields() && matches!(format, StatsFormat::Text | StatsFormat::Markdown),
             ..FormatTraits::report()
         },

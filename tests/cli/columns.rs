@@ -21,6 +21,7 @@ const CAPTURES: &[&[&str]] = &[
     &["captures/44-java-txn-lost.pcap"],
     &["captures/44-java-failover.pcap"],
     &["captures/tour.pcapng"],
+    &["tests/data/groups/share-release.pcap.gz"],
     &["captures/44-java-txn.pcap", "--decode", "*:key=long"],
 ];
 

@@ -83,7 +83,7 @@ fn all_ways_to_ask_for_json_work() {
         ("export --exchanges --json @", "export --exchanges @"),
         ("list --fold --json @", "list --fold --format ndjson @"),
         ("list --fold --fields acks -T json @", "list --fold --fields acks --format ndjson @"),
-        ("list --events --json @", "describe --format json @"),
+        ("list --events --json @", "list --events --format ndjson @"),
         ("packets --json @", "packets --format ndjson @"),
         ("show --packet 5 --json @", "show --packet 5 --format json @"),
         ("show -m 5 --format json @", "export -m 5 @"),

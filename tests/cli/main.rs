@@ -44,6 +44,7 @@ mod encode;
 #[cfg(target_os = "linux")]
 mod endings;
 mod escapes;
+mod events;
 mod exchanges;
 mod explain;
 mod explain_alone;
@@ -52,6 +53,7 @@ mod explain_dumps;
 mod explain_hints;
 mod explain_partial;
 mod export_shapes;
+mod fetch_groups;
 mod fields;
 mod figures;
 #[cfg(unix)]
@@ -77,6 +79,7 @@ mod html;
 mod incidents;
 #[cfg(unix)]
 mod interruption;
+mod intervals;
 mod jobs;
 mod kerberos;
 mod layout;
@@ -93,6 +96,7 @@ mod look_ahead;
 mod manual;
 #[cfg(target_os = "linux")]
 mod memory;
+mod mentions;
 mod midstream;
 mod mistakes;
 mod names;
@@ -127,6 +131,7 @@ mod secret_evidence;
 mod secret_twins;
 mod secrets;
 mod selection;
+mod share_groups;
 mod slice;
 mod stacks;
 mod stats;

@@ -8,7 +8,7 @@ mod laws;
 mod numbers;
 mod omissions;
 mod reference;
-mod values;
+pub(crate) mod values;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -38,7 +38,9 @@ struct Traffic {
 impl Traffic {
     fn read(path: &str) -> Self {
         let json = json_values(stdout(&["export", "-q", "--exchanges", path]));
-        Self { path: path.to_owned(), exchanges: values::exchanges(&json) }
+        let fetches = json_values(stdout(&["export", "-q", "--fields", "index,group", "-f", "Fetch", path]));
+        let groups = fetches.iter().map(|fetch| (fetch["index"].as_u64().unwrap(), fetch["group"].clone())).collect();
+        Self { path: path.to_owned(), exchanges: values::exchanges(&json, &groups) }
     }
 
     fn draw_filters(&self, usual: usize) -> Vec<Filter> {
@@ -55,6 +57,8 @@ impl Traffic {
         let captures = Captures::open([Path::new(&self.path)], Reread::Yes).unwrap();
         Indexer::new(&index, captures, kafkascope_traffic::conversation::Options::default())
             .run(&AtomicBool::new(false));
+        // The terminal UI does this before it applies a condition on groups.
+        kafkascope_report::inference::prepare_groups(&index, &AtomicBool::new(false));
         index
     }
 
@@ -169,6 +173,11 @@ fn filters_on_parts_agree_with_the_reference() {
 fn filters_on_errors_agree_with_the_reference() {
     compare_many("captures/44-java-errors-part.pcap", 50);
     compare_many("captures/44-java-admin-topics.pcap", 30);
+}
+
+#[test]
+fn filters_on_settings_and_acls_agree_with_the_reference() {
+    compare_many("captures/44-java-admin-acls.pcap", 30);
 }
 
 #[test]

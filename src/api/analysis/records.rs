@@ -9,6 +9,7 @@ use kafkascope_document::Contents;
 use kafkascope_models::model;
 use kafkascope_pipeline::{Renderer, Rows, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, uuid_text};
+use kafkascope_query::acquired::Delivery;
 use kafkascope_query::names::code_name;
 use kafkascope_query::records::{self, Decoding, Found};
 use kafkascope_traffic::conversation::Message;
@@ -70,6 +71,10 @@ pub struct Record {
     pub is_control: bool,
     /// Its bytes or the checksum of its batch are invalid, so the key, value or headers may be wrong or missing.
     pub is_damaged: bool,
+    /// In a ShareFetch response, whether the member acquired it. The application only gets those records.
+    pub acquired: Option<bool>,
+    /// How often a share group has delivered an acquired record, including this time.
+    pub delivery_count: Option<i64>,
 }
 
 /// Why a record was sent.
@@ -82,6 +87,8 @@ pub enum Role {
     Fetched,
     /// A broker sent it to another broker.
     Replicated,
+    /// A controller sent it to another node, as part of a snapshot of the metadata log.
+    Snapshot,
 }
 
 impl Records {
@@ -139,6 +146,7 @@ impl<'p> Renderer<'p> for RecordReader<'p> {
             model::Role::Produced => Role::Produced,
             model::Role::Fetched => Role::Fetched,
             model::Role::Replicated => Role::Replicated,
+            model::Role::Snapshot => Role::Snapshot,
         };
         records::read(message, (self.0, Decoding::Unwanted), (rows.filter, rows.history), &mut |found| {
             let Found::Record(batch, record, _) = found else { return };
@@ -162,6 +170,8 @@ impl<'p> Renderer<'p> for RecordReader<'p> {
                 aborted: batch.history.is_aborted,
                 is_control: record.control.is_some(),
                 is_damaged: record.faults > 0 || batch.faults > 0,
+                acquired: record.is_acquired(),
+                delivery_count: record.delivery.and_then(Delivery::count),
             };
             let size = record.size();
             part.push(record, size);

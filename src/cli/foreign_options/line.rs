@@ -340,9 +340,7 @@ impl Line {
         let (mut format, mut table) = (None, None);
         match command {
             Some("list") if self.has(&["--fields"]) => format = Some("ndjson"),
-            None | Some("list") if self.take(&["--events"]).is_some() => {
-                (command, format) = (Some("describe"), Some("json"));
-            }
+            None | Some("list") if self.has(&["--events"]) => (command, format) = (Some("list"), Some("ndjson")),
             Some("list") if is_json && self.has(&["--fold"]) => format = Some("ndjson"),
             Some("show") if self.has(&["--packet"]) => format = Some("json"),
             Some("export") if named.as_deref() == command => {}

@@ -42,6 +42,7 @@ fn lines_note(command: &Command) -> Option<String> {
             (if export.table.is_some() { "row" } else { "message" }, "use `kafkascope export --pretty`")
         }
         Command::Records(_) => ("record", "use `kafkascope export --table records --pretty`"),
+        Command::List(list) if list.events => ("event", WITH_JQ),
         Command::List(list) if !list.fold => ("message", "use `kafkascope export --pretty`"),
         Command::Packets(_) => ("packet", WITH_JQ),
         Command::Show(show) => match show.packet[..] {

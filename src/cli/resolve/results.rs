@@ -38,7 +38,7 @@ impl Results {
     /// `file` is that of `-o`, whose name can choose the format of `export`.
     pub(super) fn of(command: &Command, file: Option<&Path>) -> anyhow::Result<Self> {
         Ok(match command {
-            Command::List(list) if list.fold => {
+            Command::List(list) if list.fold || list.events => {
                 let file_type = list.format.unwrap_or_default().file_type();
                 Self::only(file_type).or(FileType::Json, "use --format ndjson").or(FileType::Text, "use --format text")
             }

@@ -114,8 +114,8 @@ struct Connection {
     session: BTreeSet<(String, i64)>,
 }
 
-/// Reads the lines of `export --exchanges`.
-pub(super) fn exchanges(lines: &[Json]) -> Vec<Exchange> {
+/// Reads the lines of `export --exchanges`. No message says for which groups it fetches, so these come by its number.
+pub(super) fn exchanges(lines: &[Json], fetch_groups: &BTreeMap<u64, Json>) -> Vec<Exchange> {
     let mut connections = BTreeMap::<u64, Connection>::new();
     let exchange = |line: &Json| {
         let [mut request, mut response] =
@@ -127,6 +127,8 @@ pub(super) fn exchanges(lines: &[Json]) -> Vec<Exchange> {
         }
         for message in request.iter_mut().chain(&mut response) {
             message.entries.extend(connection.introductions.iter().cloned());
+            let groups = fetch_groups.get(&message.index).into_iter().flat_map(crate::elements);
+            message.entries.extend(groups.map(|group| entry("group", group.clone(), &[])));
         }
         Exchange { request, response }
     };
@@ -317,6 +319,18 @@ impl Reader {
         for key in ["partition", "partitionId", "partitionIndex", "index"] {
             place = self.place_named_by(&inner(key), &object[key], &place).unwrap_or(place);
         }
+        if let Some((kind, name)) = resource_of(&self.schema_name, object) {
+            // A search is no part of its own.
+            if !members.contains_key("resourceNameFilter") {
+                let is_topic = kind == Some("topic");
+                place = vec![Step::Topic(if is_topic {
+                    name.to_owned()
+                } else {
+                    format!("{} {name}", object["resourceType"])
+                })];
+            }
+            kind.into_iter().for_each(|kind| self.add(kind, name, &place));
+        }
         for (key, member) in members {
             let ty = self.definitions.get(&inner(key)).map(|field| &field["type"]);
             if ty.is_some_and(|ty| ty == "records") {
@@ -435,6 +449,9 @@ impl Reader {
         let schema =
             of_table.map(|name| Name::Field(name.to_owned())).chain(self.definitions.keys().cloned().map(Name::Path));
         self.message.schema = schema.collect();
+        if self.definitions.keys().flatten().any(|key| key.starts_with("resourceName")) {
+            self.message.schema.extend(["topic", "group", "transaction"].map(|name| Name::Field(name.to_owned())));
+        }
         let is_place = |entry: &&Entry| entry.name.is(&Field::Topic) || entry.name.is(&Field::Partition);
         let places: BTreeSet<Place> =
             self.message.entries.iter().filter(is_place).map(|entry| entry.place.clone()).collect();
@@ -453,6 +470,24 @@ impl Reader {
         let row = |place| Row { place, offset: None, is_control: false, own: Vec::new() };
         Message { partitions: partitions.map(row).collect(), ..self.message }
     }
+}
+
+/// The name of the resource in a setting or an ACL, with the field of filters that has it, if any.
+pub(crate) fn resource_of<'j>(schema_name: &str, object: &'j Json) -> Option<(Option<&'static str>, &'j str)> {
+    const PREFIXED: i64 = 4;
+    let first_of = |keys: &[&str]| keys.iter().find_map(|key| object.get(key));
+    let name = first_of(&["resourceName", "resourceNameFilter"])?.as_str().unwrap_or_default();
+    let code = first_of(&["resourceType", "resourceTypeFilter"])?.as_i64()?;
+    let pattern_type = first_of(&["patternType", "resourcePatternType", "patternTypeFilter"]).and_then(Json::as_i64);
+    let is_acl = schema_name.contains("Acls");
+    let kind = match (is_acl, code) {
+        _ if name.is_empty() || is_acl && (name == "*" || pattern_type == Some(PREFIXED)) => None,
+        (_, 2) => Some("topic"),
+        (true, 3) | (false, 32) => Some("group"),
+        (true, 5) => Some("transaction"),
+        _ => None,
+    };
+    Some((kind, name))
 }
 
 fn size_of_key_and_value(object: &Json) -> usize {

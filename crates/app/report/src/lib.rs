@@ -10,7 +10,7 @@ pub mod describe;
 pub mod diff;
 pub mod events;
 pub mod findings;
-pub mod inferred_topics;
+pub mod inference;
 pub mod kafka_traffic;
 pub mod pasted;
 mod settings;

@@ -21,7 +21,7 @@ use kafkascope_document::{Block, Cell, Document, Table};
 use kafkascope_formats::document::csv;
 use kafkascope_formats::document::json::Json;
 use kafkascope_formats::format::FormatOptions;
-use kafkascope_formats::grouping::{Grouped, Grouping};
+use kafkascope_formats::grouping::{Grouped, Grouping, NO_EMPTY_INTERVALS};
 use kafkascope_formats::rows::{ChangedCells, csv_for_terminal};
 use kafkascope_models::analysis::Analysis;
 use kafkascope_models::observation::Needs;
@@ -102,6 +102,9 @@ impl<'a, 'p> Printer<'a, 'p> {
             let sparkline = tables::intervals::sparkline(&source, options.width.unwrap_or(SPARKLINE_WIDTH));
             writeln!(self.out, "{sparkline}\n")?;
         }
+        if matches!(view, StatsView::Intervals(_)) && tables::intervals::lacks_empty_intervals(&source) {
+            summary.uncounted_rows = Some(NO_EMPTY_INTERVALS.to_owned());
+        }
         if let Some(column) = self.query.sort {
             sort(&mut table, column);
         }
@@ -129,12 +132,14 @@ impl<'a, 'p> Printer<'a, 'p> {
             Some(lag) => self.count_with_lag(input, grouped, lag),
             None => self.count(input, grouped),
         }?;
-        summary.uncounted_rows = filter.and_then(|filter| {
+        let on_filter = filter.and_then(|filter| {
             if grouping.counts_records() {
                 return filter.note_on_listed_records();
             }
             filter.note_on_counted_records().or_else(|| filter.note_on_counted_bytes())
         });
+        let notes = on_filter.into_iter().chain(summary.uncounted_rows.take());
+        summary.uncounted_rows = notes.reduce(|all, note| format!("{all}; {note}"));
         if total > 0 {
             // Records may match although their message doesn't.
             summary.no_match = None;
@@ -154,6 +159,7 @@ impl<'a, 'p> Printer<'a, 'p> {
     fn count(&self, input: Input<'_, 'p>, mut grouped: Grouped<'_, 'p>) -> io::Result<TopRows> {
         let mut summary = pipeline::run_relayed(input, &mut grouped)?;
         summary.limits.extend(grouped.limits());
+        summary.uncounted_rows = grouped.lacks_empty_intervals().then(|| NO_EMPTY_INTERVALS.to_owned());
         let mut rows = grouped.ranked_rows();
         let total = rows.len();
         rows.truncate(self.query.top);

@@ -10,6 +10,7 @@ use kafkascope_protocol::wire::batch::RECORD_BATCH_OVERHEAD;
 use kafkascope_traffic::conversation::Message;
 
 use self::history::BatchHistory;
+use crate::acquired::Delivery;
 use crate::cell::{Contents, Header};
 
 /// A record batch or, in the legacy formats, a message with its own header.
@@ -78,9 +79,17 @@ pub struct Record {
     pub value_decoded: Decoded,
     /// The key or value has one of Kafka's own schemas.
     pub is_internal: bool,
+    /// Only in a `ShareFetch` response, unless that is cut before its acquired ranges.
+    pub delivery: Option<Delivery>,
 }
 
 impl Record {
+    /// Whether the member of a share group has acquired it.
+    #[inline]
+    pub fn is_acquired(&self) -> Option<bool> {
+        self.delivery.map(|delivery| delivery != Delivery::NotAcquired)
+    }
+
     /// Whether it is an application's record without faults, whose key and value have no format or schema.
     #[inline]
     pub fn is_plain(&self) -> bool {

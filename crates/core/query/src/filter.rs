@@ -24,7 +24,9 @@ pub mod datum;
 mod elements;
 mod error;
 mod evaluation;
+mod event;
 mod field;
+mod group;
 mod inheritance;
 mod leaves;
 pub mod lookup;
@@ -37,6 +39,7 @@ mod parser;
 mod printed;
 pub mod record;
 pub(crate) mod record_reader;
+mod resource;
 mod role;
 mod rows;
 mod set;
@@ -54,6 +57,7 @@ pub use contents::Contents;
 pub use cursor::Cursor;
 pub use elements::{Elements, Tree};
 pub use error::FilterError;
+pub use event::EventNames;
 pub use field::paths::is_known as is_known_path;
 pub use field::wireshark::WIRESHARK_FIELDS;
 pub use field::{
@@ -164,26 +168,6 @@ pub enum Expression {
 }
 
 impl Filter {
-    /// What the topic and partition of an event decide. The message that shows it may be about many other topics,
-    /// or about the metadata log.
-    pub fn accepts_place(&self, topic: &[u8], partition: Option<i64>) -> Option<bool> {
-        let by_name = |condition: &Condition| {
-            *condition.field.own() == Field::Topic
-                && !condition.values.iter().any(|value| matches!(value, Value::TopicId(_)))
-        };
-        let evaluated = self.select(|condition| {
-            by_name(condition) || *condition.field.own() == Field::Partition && partition.is_some()
-        });
-        let met = self.select(|condition| {
-            if *condition.field.own() == Field::Topic {
-                condition.accepts_text(topic)
-            } else {
-                partition.is_some_and(|number| condition.accepts_number(number))
-            }
-        });
-        self.expression.evaluate(Conditions { evaluated, met }.only(evaluated))
-    }
-
     /// Parses a filter for messages. Times are in `zone`, unless they have an offset.
     pub fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Self, FilterError> {
         Self::parse_for(RowKind::Messages, text, catalog, zone)

@@ -65,7 +65,7 @@ impl<'p> Kept<'p> {
             topics: message.topics.clone(),
             names: message.names.snapshot(),
             known,
-            history: History::default(),
+            history: History { role: Role::of(message), ..History::default() },
         }
     }
 

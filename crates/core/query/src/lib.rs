@@ -5,10 +5,12 @@
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
 
+pub mod acquired;
 mod batch;
 pub mod cell;
 pub mod codes;
 pub mod exchange;
+pub mod fetch_groups;
 pub mod fetch_history;
 pub mod filter;
 pub mod history;

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
-use kafkascope_models::observation::{EventType, Instance, Symbol, Symbols};
+use kafkascope_models::observation::{EventType, Instance, Resource, Symbol, Symbols};
 use kafkascope_models::scene::{Evidence, Folded, StoryEvent, fold};
 
 use crate::case::Case;
@@ -114,8 +114,8 @@ fn relation_of_cluster_event(
     // The request of an administrator must name what the case is about.
     let is_request = event.subject.client.is_some();
     if is_request && let Some(resource) = topic.or(case.subject.group).or(case.subject.transaction) {
-        let mut mentioned = event.subject.topic.iter().chain(&event.resources);
-        return mentioned.any(|name| names.bytes(*name) == names.bytes(resource)).then_some(Relation::ClusterChange);
+        let mut mentioned = event.all_resources().map(Resource::name);
+        return mentioned.any(|name| names.bytes(name) == names.bytes(resource)).then_some(Relation::ClusterChange);
     }
     let only_affects_its_topic =
         matches!(event.kind, EventType::TopicDeleted | EventType::Partitions | EventType::RecordsDeleted);

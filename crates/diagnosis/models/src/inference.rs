@@ -1,8 +1,11 @@
-//! Finds the [inferred names](Inference) of topics for the commands and filters that don't read the models themselves.
+//! Finds the [inferred names](Inference) of topics and the [`groups`] of fetches, for the commands and filters that don't read
+//! the models themselves.
+
+pub mod groups;
 
 use std::io;
 
-use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Rows, TopicInferrer};
+use kafkascope_pipeline::{self as pipeline, Inferred, Inferrer, Input, Part, Renderer, Report, Rows};
 use kafkascope_protocol::dissect::{FaultSummary, Inference, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::conversation::{Event, Message};
@@ -96,12 +99,12 @@ struct StreamInferrer<'p> {
 }
 
 /// Creates what the pipeline needs to know which topics a filter has missed in a stream.
-pub fn for_stream<'p>(catalog: &'p Catalog) -> Box<dyn TopicInferrer<'p> + 'p> {
+pub fn for_stream<'p>(catalog: &'p Catalog) -> Box<dyn Inferrer<'p> + 'p> {
     let report = InferenceReport::new(catalog);
     Box::new(StreamInferrer { renderer: report.renderer(), report, part: Observations::default() })
 }
 
-impl<'p> TopicInferrer<'p> for StreamInferrer<'p> {
+impl<'p> Inferrer<'p> for StreamInferrer<'p> {
     fn message(&mut self, message: &Message<'_, 'p>) {
         self.renderer.message(message, Rows::of_match(), &mut self.part, &mut |_| {});
         self.report.follower.merge(&mut self.part, &mut ());
@@ -112,8 +115,8 @@ impl<'p> TopicInferrer<'p> for StreamInferrer<'p> {
         self.report.follower.merge(&mut self.part, &mut ());
     }
 
-    fn finish(mut self: Box<Self>, names: &TopicNames) -> Vec<Inference> {
+    fn finish(mut self: Box<Self>, names: &TopicNames) -> Inferred {
         self.report.follower.models.names.learn(names.clone());
-        self.report.inferences()
+        Inferred { topics: self.report.inferences(), ..Inferred::default() }
     }
 }

@@ -4,11 +4,13 @@
 //! decoded if they are to be verified.
 
 mod acquired;
+mod changes;
 mod compacted;
 mod distinct;
 mod enclosed;
 mod event_type;
 mod fields;
+mod item;
 mod leaders;
 mod misfit;
 mod namesakes;
@@ -36,6 +38,7 @@ use kafkascope_protocol::refusal::Refusal;
 pub use kafkascope_query::exchange::BatchIdentity;
 use kafkascope_traffic::conversation::AnsweredRequest;
 
+pub(crate) use self::changes::Change;
 pub use self::distinct::Distinct;
 pub use self::event_type::EventType;
 pub use self::fields::{Field, Needs};
@@ -49,7 +52,7 @@ use self::statements::Logged;
 pub use self::statements::{Listener, NodeState};
 pub(crate) use self::statements::{PartitionChange, Registration, Statement};
 pub(crate) use self::step::{Data, Framing, Offer, Scram, Step, Text};
-pub use self::symbols::{Client, Instance, Symbol, Symbols};
+pub use self::symbols::{Client, Instance, Resource, Symbol, Symbols};
 pub(crate) use self::symbols::{Tag, shown};
 pub(crate) use self::validated::RecordDigest;
 use self::validated::{Examined, Validated};
@@ -144,6 +147,8 @@ pub struct Observation<'p> {
     pub(crate) statements: Vec<Logged>,
     /// With [`Needs::findings`], the kind of change that a request asks for, and its summary.
     pub(crate) command: Option<(EventType, Box<str>)>,
+    /// With [`Needs::findings`], the parts of a whole message that changes settings or ACLs, or answers such a request.
+    pub(crate) changes: Box<[Change]>,
 }
 
 /// What models keep of a message, so that it can be cited.
@@ -208,6 +213,10 @@ impl Batch {
     /// The offset after its last one.
     pub fn end(&self) -> i64 {
         self.offset.saturating_add(self.length.into())
+    }
+
+    fn bytes<'f>(&self, frame: &'f [u8]) -> Option<&'f [u8]> {
+        frame.get(self.start as usize..)?.get(..self.size as usize)
     }
 }
 
@@ -371,15 +380,12 @@ impl<'p> Observation<'p> {
 
     /// Counts only some records: `selected` returns how many of a batch.
     pub(crate) fn select_records(&mut self, frame: &[u8], selected: impl Fn(&Batch) -> u32) {
-        // Only the acquired records are selected there.
-        let is_shared = self.key == Some(ApiKey::SHARE_FETCH);
         let mut batches = self.batches.iter_mut().peekable();
         for carried in &mut self.carried {
             carried.selected = RecordsOverview::default();
             while let Some(batch) = batches.next_if(|batch| batch.row == carried.row) {
-                batch.selected = selected(batch).min(if is_shared { batch.selected } else { u32::MAX });
-                let bytes = frame.get(batch.start as usize..).and_then(|rest| rest.get(..batch.size as usize));
-                if let Some(bytes) = bytes.filter(|_| batch.selected > 0) {
+                batch.selected = selected(batch);
+                if let Some(bytes) = batch.bytes(frame).filter(|_| batch.selected > 0) {
                     let mut overview = RecordsOverview::of(bytes);
                     overview.records = batch.selected.into();
                     carried.selected.add(&overview);
@@ -490,6 +496,7 @@ impl<'p> Observation<'p> {
             + self.repaired.iter().map(Self::size).sum::<usize>()
             + self.step.as_ref().map_or(0, |step| step.size())
             + 2 * size_of_val(&*self.statements)
+            + self.changes.iter().map(Change::size).sum::<usize>()
             + self.outline.as_ref().map_or(0, |it| it.outline.size())
             + self.leaders.as_ref().map_or(0, |list| list.size)
             + self.values.iter().map(BatchValues::size).sum::<usize>()

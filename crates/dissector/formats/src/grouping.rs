@@ -39,6 +39,12 @@ pub use self::reader::GroupingRenderer;
 use self::table::Table;
 pub use self::topic::RowTopic;
 
+/// Intervals without messages get rows, unless there are this many of them.
+pub const MAX_INTERVALS: u64 = 1 << 16;
+/// What a table says then.
+pub const NO_EMPTY_INTERVALS: &str =
+    "intervals without messages have no rows, because they are too many; use a longer --interval";
+
 /// The rows of a [`Grouping`].
 #[derive(Debug)]
 pub struct Grouped<'g, 'p> {
@@ -111,6 +117,11 @@ impl<'g, 'p> Grouped<'g, 'p> {
         self.table.approximation()
     }
 
+    /// Whether there were too many intervals without messages to give them rows.
+    pub fn lacks_empty_intervals(&self) -> bool {
+        self.table.lacks_empty_intervals
+    }
+
     /// What there was too much of to keep track.
     pub fn limits(&self) -> impl Iterator<Item = &'static str> {
         self.table.limits().chain(self.by_exchange.as_ref().and_then(ByExchange::limit))
@@ -146,6 +157,9 @@ impl<'g, 'p> Report<'p> for Grouped<'g, 'p> {
         }
         if self.table.has_topics() {
             self.table.settle_topics(&self.topics);
+        }
+        if let Some(length) = self.grouping.interval() {
+            self.table.add_empty_intervals(length);
         }
         Ok(())
     }

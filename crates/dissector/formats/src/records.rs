@@ -16,6 +16,7 @@ use kafkascope_document::Contents;
 use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Rows, Summary, Unit};
 use kafkascope_protocol::dissect::{DecodedValue, FaultSummary};
 use kafkascope_protocol::values::Tally;
+use kafkascope_query::acquired::Delivery;
 use kafkascope_query::history::History;
 use kafkascope_query::records::text::{headers, marker, notes, partition, readable, shown, troubles};
 use kafkascope_query::records::{self, Batch, Decoding, Found, Record};
@@ -348,7 +349,9 @@ impl RecordLines<'_, '_> {
             None => line.push('?'),
         }
         line.push('\t');
-        let notes = if record.is_plain() { &shared.plain_notes } else { &notes(&shared.notes, record) };
+        let has_own_notes =
+            !record.is_plain() || record.delivery.is_some_and(|delivery| delivery != Delivery::Acquired(1));
+        let notes = if has_own_notes { &notes(&shared.notes, record) } else { &shared.plain_notes };
         // Writing to a string can't fail.
         if self.options.verbose {
             let _ = write!(line, "{}\t", self.timestamp(record.timestamp));

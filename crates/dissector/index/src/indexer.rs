@@ -229,7 +229,8 @@ impl<'i, 'p> Indexer<'i, 'p> {
         // Under the lock, so that no late name that the index has taken gets lost.
         messages.take_late_topics();
         let inferences = state.topics.inferences().or(messages.topics().inferences()).cloned();
-        state.topics = messages.topics().clone().with_inferences(inferences);
+        let groups = state.topics.fetch_groups().or(messages.topics().fetch_groups()).cloned();
+        state.topics = messages.topics().clone().with_inferences(inferences).with_fetch_groups(groups);
         let status = &mut state.status;
         (status.packets, status.streams, status.tls, status.conversation) = (packets, streams, tls, conversation);
         (status.bytes, status.drops) = (captures.offset(), captures.drops());

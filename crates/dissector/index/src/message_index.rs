@@ -9,7 +9,9 @@ use foldhash::HashMap;
 use kafkascope_base::cpu_priority::CpuPriority;
 use kafkascope_base::time::Time;
 use kafkascope_pipeline::Summary;
-use kafkascope_protocol::dissect::{DecodeOptions, Inference, Inferences, TopicId, TopicNames};
+use kafkascope_protocol::dissect::{
+    DecodeOptions, FetchGroups, GroupsByConnection, Inference, Inferences, TopicId, TopicNames,
+};
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_query::exchange::Outcome;
 use kafkascope_traffic::capture::{
@@ -77,6 +79,7 @@ pub(super) struct State<'p> {
     pub(super) topics: TopicNames,
     /// See [`MessageIndex::inferred_from`].
     inferred_from: u64,
+    groups_inferred_from: u64,
     /// The topics whose names were known before the first packet.
     pub(super) given_topics: Vec<TopicId>,
     pub(super) options: conversation::Options,
@@ -191,6 +194,7 @@ impl<'p> MessageIndex<'p> {
             comments: Vec::new(),
             topics: TopicNames::default(),
             inferred_from: 0,
+            groups_inferred_from: 0,
             given_topics: Vec::new(),
             echoes: BTreeMap::new(),
             options: conversation::Options::default(),
@@ -258,6 +262,21 @@ impl<'p> MessageIndex<'p> {
         state.inferred_from = messages;
         if inferences != state.topics.inferred() {
             state.topics = state.topics.clone().with_inferences(Some(Inferences::new(inferences)));
+        }
+    }
+
+    /// The number of messages from which the groups of fetches were last inferred.
+    pub fn groups_inferred_from(&self) -> u64 {
+        self.state().groups_inferred_from
+    }
+
+    /// Applies the groups of fetches that were inferred from the first `messages` to all messages.
+    pub fn use_fetch_groups(&self, groups: GroupsByConnection, messages: u64) {
+        let mut state = self.state_mut();
+        state.groups_inferred_from = messages;
+        let is_new = state.topics.fetch_groups().map_or(!groups.is_empty(), |known| *known.by_connection() != groups);
+        if is_new {
+            state.topics = state.topics.clone().with_fetch_groups(Some(FetchGroups::new(groups)));
         }
     }
 

@@ -303,6 +303,11 @@ impl<'p> MessageSink<'p> for Collector<'_, 'p> {
             return;
         }
         let mut known = self.select(message);
+        if let Some(counter) = &mut self.late_names
+            && known.as_ref().is_some_and(|known| !known.is_left_out)
+        {
+            counter.show(message);
+        }
         if known.is_none() && self.demands.unit == Unit::MessagesAndRequests && message.side() == Side::Request {
             known = Some(Known { is_left_out: true, ..Known::default() });
         }

@@ -1,4 +1,5 @@
-//! Counts the messages that a filter has judged before the ids and names of their topics were joined.
+//! Counts the messages that a filter has judged before the ids and names of their topics were joined, or before the groups
+//! of their fetches were inferred.
 //!
 //! A stream can't be read ahead, and its messages aren't held back. So this keeps, for each combination of such topics and
 //! results of conditions, how many messages had it. At the end, the names show which of them would have had another verdict.
@@ -6,12 +7,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
+use kafkascope_base::text::display_text;
 use kafkascope_base::units::counted;
-use kafkascope_protocol::dissect::{ClusterKey, Inference, Inferences, Topic, TopicId, TopicNames};
+use kafkascope_protocol::dissect::{
+    ClusterKey, ConnectionGroups, GroupId, GroupsByConnection, Inference, Inferences, Topic, TopicId, TopicNames,
+};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::select::TopicReader;
 use kafkascope_query::exchange::has_acks_0;
+use kafkascope_query::fetch_groups::needs_inference;
 use kafkascope_query::filter::{ConditionSet, Conditions, Filter, Matcher, RowBits};
 use kafkascope_traffic::conversation::{Event, Message};
 
@@ -22,17 +27,24 @@ const MAX_COMBINATIONS: usize = 1 << 16;
 /// The topics of further requests aren't kept for their responses.
 const MAX_REQUESTS: usize = 1 << 16;
 
-/// Finds the names that only the models can infer.
-pub trait TopicInferrer<'p> {
+/// Finds what only the models can infer.
+pub trait Inferrer<'p> {
     fn message(&mut self, message: &Message<'_, 'p>);
 
     fn event(&mut self, event: &Event);
 
     /// `names` are those at the end of the input.
-    fn finish(self: Box<Self>, names: &TopicNames) -> Vec<Inference>;
+    fn finish(self: Box<Self>, names: &TopicNames) -> Inferred;
 }
 
-/// The messages that a filter couldn't judge, because it asks for their topics in a form that wasn't known yet.
+#[derive(Debug, Default)]
+pub struct Inferred {
+    pub topics: Vec<Inference>,
+    pub groups: GroupsByConnection,
+}
+
+/// The messages that a filter couldn't judge, because it asks for their topics in a form that wasn't known yet, or for the
+/// groups of fetches.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Missed {
     pub messages: u64,
@@ -42,29 +54,114 @@ pub struct Missed {
     pub is_inferred: bool,
     /// The filter has lacked the id of a name, instead of the name of an id.
     pub lacks_id: bool,
+    /// The groups of their fetches.
+    pub groups: BTreeSet<GroupId>,
+    /// The groups that a column has lacked for some fetches.
+    pub unshown_groups: BTreeSet<GroupId>,
 }
 
 impl Missed {
+    pub fn is_empty(&self) -> bool {
+        self.messages == 0 && self.unshown_groups.is_empty()
+    }
+
     /// Describes them, if there are any.
     pub fn note(&self) -> Option<String> {
-        let first = self.topics.first()?;
-        let others = self.topics.len() as u64 - 1;
-        let topics = match others {
-            0 => format!("topic {first}"),
-            _ => format!("topic {first} or {}", counted(others, "other", "others")),
-        };
-        let messages = counted(self.messages, "message", "messages");
         let known = if self.is_inferred { "could be inferred" } else { "was known" };
         let form = if self.lacks_id { "id" } else { "name" };
-        Some(format!("the filter couldn't judge {messages} that went by before the {form} of {topics} {known}"))
+        let of_topics = first_and_others(self.topics.iter().map(ToString::to_string), "or")
+            .map(|topics| format!("the {form} of topic {topics} {known}"));
+        let of_groups = first_and_others(self.groups.iter().map(|group| display_text(group)), "or")
+            .map(|groups| format!("they could be inferred to be fetches of group {groups}"));
+        let messages = counted(self.messages, "message", "messages");
+        let of_filter = of_topics.into_iter().chain(of_groups).reduce(|one, other| format!("{one}, or before {other}"));
+        let of_filter =
+            of_filter.map(|reason| format!("the filter couldn't judge {messages} that went by before {reason}"));
+        let of_column =
+            first_and_others(self.unshown_groups.iter().map(|group| display_text(group)), "and").map(|groups| {
+                format!("the fetches of group {groups} are shown without it, because a stream can't be read ahead")
+            });
+        of_filter.into_iter().chain(of_column).reduce(|one, other| format!("{one}; {other}"))
     }
 }
 
-/// Follows a stream for a filter with [conditions on topics](kafkascope_query::filter::Filter::conditions_on_topics).
+/// `orders or 2 others`.
+fn first_and_others(mut names: impl ExactSizeIterator<Item = String>, conjunction: &str) -> Option<String> {
+    let first = names.next()?;
+    Some(match names.len() as u64 {
+        0 => first,
+        others => format!("{first} {conjunction} {}", counted(others, "other", "others")),
+    })
+}
+
+/// Follows a stream whose filter [needs inferences](Filter::needs_inferences), or whose output shows groups.
 pub struct LateNameCounter<'p> {
+    inferrer: Box<dyn Inferrer<'p> + 'p>,
+    verdicts: Option<OpenVerdicts<'p>>,
+    /// If the output shows groups, the connections whose fetches it may have.
+    shown_fetches: Option<HashSet<u64>>,
+}
+
+impl<'p> LateNameCounter<'p> {
+    pub fn new(matcher: Option<Matcher<'p>>, inferrer: Box<dyn Inferrer<'p> + 'p>, shows_groups: bool) -> Self {
+        Self { inferrer, verdicts: matcher.map(OpenVerdicts::new), shown_fetches: shows_groups.then(HashSet::default) }
+    }
+
+    /// Says what the filter selects.
+    pub(super) fn select(&mut self, unit: Unit, bits: RowBits) {
+        if let Some(verdicts) = &mut self.verdicts {
+            verdicts.select(unit, bits);
+        }
+    }
+
+    /// `known` are the results that the pipeline has so far, if it applies the filter itself. Only a message that
+    /// `is_selected` by its number counts.
+    pub(super) fn message(&mut self, message: &Message<'_, 'p>, known: Option<Conditions>, is_selected: bool) {
+        self.inferrer.message(message);
+        if let Some(verdicts) = &mut self.verdicts {
+            verdicts.message(message, known, is_selected);
+        }
+    }
+
+    /// Notes a message that is passed on to the output.
+    pub(super) fn show(&mut self, message: &Message<'_, 'p>) {
+        if let Some(connections) = &mut self.shown_fetches
+            && needs_inference(message)
+            && connections.len() < MAX_COMBINATIONS
+        {
+            connections.insert(message.connection.0);
+        }
+    }
+
+    pub(super) fn event(&mut self, event: &Event) {
+        if let (Event::Unanswered(request, ..), Some(verdicts)) = (event, &mut self.verdicts) {
+            verdicts.requests.remove(request);
+        }
+        self.inferrer.event(event);
+    }
+
+    /// `names` are those at the end of the input.
+    pub(super) fn finish(self, names: &TopicNames) -> Missed {
+        let verdicts = self.verdicts.filter(|verdicts| !verdicts.counts.is_empty());
+        let shown_fetches = self.shown_fetches.unwrap_or_default();
+        if verdicts.is_none() && shown_fetches.is_empty() {
+            return Missed::default();
+        }
+        let Inferred { topics, groups } = self.inferrer.finish(names);
+        let names = names.clone().with_inferences(Some(Inferences::new(topics)));
+        let shown = shown_fetches.iter().filter_map(|connection| groups.get(connection));
+        Missed {
+            unshown_groups: shown.flat_map(ConnectionGroups::all).cloned().collect(),
+            ..verdicts.map(|verdicts| verdicts.finish(&names, &groups)).unwrap_or_default()
+        }
+    }
+}
+
+/// Counts the messages whose verdict later names or groups may change.
+struct OpenVerdicts<'p> {
     matcher: Matcher<'p>,
     on_topics: ConditionSet,
-    inferrer: Box<dyn TopicInferrer<'p> + 'p>,
+    on_groups: ConditionSet,
     unit: Unit,
     bits: RowBits,
     ids: TopicReader<'p, TopicId>,
@@ -88,6 +185,8 @@ enum OpenTopic {
 struct Unjudged {
     /// Sorted.
     topics: Vec<OpenTopic>,
+    /// The connection of a fetch whose group the filter asks for.
+    fetch: Option<u64>,
     conditions: Conditions,
 }
 
@@ -110,14 +209,14 @@ impl OpenTopic {
     }
 }
 
-impl<'p> LateNameCounter<'p> {
-    pub fn new(matcher: Matcher<'p>, inferrer: Box<dyn TopicInferrer<'p> + 'p>) -> Self {
+impl<'p> OpenVerdicts<'p> {
+    fn new(matcher: Matcher<'p>) -> Self {
         Self {
             on_topics: matcher.filter().conditions_on_topics(),
+            on_groups: matcher.filter().conditions_on_groups(),
             ids: TopicReader::with_payloads(matcher.decoding()),
             names: TopicReader::with_payloads(matcher.decoding()),
             matcher,
-            inferrer,
             unit: Unit::Messages,
             bits: RowBits::default(),
             requests: HashMap::default(),
@@ -125,8 +224,7 @@ impl<'p> LateNameCounter<'p> {
         }
     }
 
-    /// Says what the filter selects.
-    pub(super) fn select(&mut self, unit: Unit, bits: RowBits) {
+    fn select(&mut self, unit: Unit, bits: RowBits) {
         self.unit = unit;
         self.bits = bits;
         if unit == Unit::Records {
@@ -135,26 +233,38 @@ impl<'p> LateNameCounter<'p> {
         }
     }
 
-    /// `known` are the results that the pipeline has so far, if it applies the filter itself. Only a message that
-    /// `is_selected` by its number counts.
-    pub(super) fn message(&mut self, message: &Message<'_, 'p>, known: Option<Conditions>, is_selected: bool) {
-        self.inferrer.message(message);
-        let topics = self.open_topics(message);
-        if topics.is_empty() || !is_selected {
+    fn message(&mut self, message: &Message<'_, 'p>, known: Option<Conditions>, is_selected: bool) {
+        let topics = if self.on_topics.is_empty() { Vec::new() } else { self.open_topics(message) };
+        let fetch = self.has_open_group(message).then_some(message.connection.0);
+        if topics.is_empty() && fetch.is_none() || !is_selected {
             return;
         }
-        let Some(conditions) = self.open_conditions(message, known) else { return };
-        let unjudged = Unjudged { topics, conditions };
+        let of_topics = if topics.is_empty() { ConditionSet::EMPTY } else { self.on_topics };
+        let open = if fetch.is_some() { of_topics.union(self.on_groups) } else { of_topics };
+        let Some(conditions) = self.open_conditions(message, known, open) else { return };
+        let unjudged = Unjudged { topics, fetch, conditions };
         if self.counts.len() < MAX_COMBINATIONS || self.counts.contains_key(&unjudged) {
             *self.counts.entry(unjudged).or_default() += 1;
             return;
         }
-        for topic in unjudged.topics {
-            let alone = Unjudged { topics: vec![topic], conditions: Conditions::default() };
+        let conditions = Conditions::default();
+        let topics = unjudged.topics.into_iter().map(|topic| Unjudged { topics: vec![topic], fetch: None, conditions });
+        for alone in topics.chain(fetch.map(|_| Unjudged { topics: Vec::new(), fetch, conditions })) {
             if self.counts.len() < 2 * MAX_COMBINATIONS || self.counts.contains_key(&alone) {
                 *self.counts.entry(alone).or_default() += 1;
             }
         }
+    }
+
+    fn has_open_group(&mut self, message: &Message<'_, 'p>) -> bool {
+        if self.on_groups.is_empty() || !needs_inference(message) {
+            return false;
+        }
+        let Message { envelope, frame, .. } = message;
+        // For records, these readers only find the topics that have any.
+        self.unit != Unit::Records
+            || !self.ids.read(&envelope.layout, frame).is_empty()
+            || !self.names.read(&envelope.layout, frame).is_empty()
     }
 
     /// The open topics of a message, of its fetch session and of its request.
@@ -203,9 +313,14 @@ impl<'p> LateNameCounter<'p> {
             && !has_acks_0(message)
     }
 
-    /// The results of the conditions for a message. `None` if no name could change its verdict.
-    fn open_conditions(&mut self, message: &Message<'_, 'p>, known: Option<Conditions>) -> Option<Conditions> {
-        let unmet = Conditions { evaluated: self.on_topics, met: ConditionSet::EMPTY };
+    /// The results of the conditions for a message. `None` if the `open` ones can't change its verdict.
+    fn open_conditions(
+        &mut self,
+        message: &Message<'_, 'p>,
+        known: Option<Conditions>,
+        open: ConditionSet,
+    ) -> Option<Conditions> {
+        let unmet = Conditions { evaluated: open, met: ConditionSet::EMPTY };
         let conditions = match known {
             // The other half of an exchange may meet the rest.
             None => self.matcher.envelope(message).only(self.matcher.filter().shared_conditions()) | unmet,
@@ -215,38 +330,32 @@ impl<'p> LateNameCounter<'p> {
                 match self.unit {
                     Unit::Messages | Unit::MessagesAndRequests => all,
                     // Rows of other topics may match, and say nothing about the rows of these.
-                    _ => self.bits.loosen(all).without(self.on_topics) | unmet,
+                    _ => self.bits.loosen(all).without(open) | unmet,
                 }
             }
         };
-        let is_decided = self.matcher.filter().evaluate(conditions.without(self.on_topics)).is_some();
+        let is_decided = self.matcher.filter().evaluate(conditions.without(open)).is_some();
         if is_decided { None } else { Some(conditions) }
     }
 
-    pub(super) fn event(&mut self, event: &Event) {
-        if let Event::Unanswered(request, ..) = event {
-            self.requests.remove(request);
-        }
-        self.inferrer.event(event);
-    }
-
-    /// `names` are those at the end of the input.
-    pub(super) fn finish(self, names: &TopicNames) -> Missed {
+    /// `names` include the inferred ones.
+    fn finish(self, names: &TopicNames, groups: &GroupsByConnection) -> Missed {
         let mut missed = Missed::default();
-        if self.counts.is_empty() {
-            return missed;
-        }
-        let inferences = Inferences::new(self.inferrer.finish(names));
-        let names = names.clone().with_inferences(Some(inferences));
         let filter = self.matcher.filter();
-        for (Unjudged { topics, conditions }, count) in self.counts {
-            let asked: Vec<_> = topics.iter().filter_map(|open| Some((open, open.settle(filter, &names)?))).collect();
-            let with_names = asked.iter().fold(conditions, |all, (_, (_, met))| all | Conditions::all_met(*met));
-            let verdict = filter.evaluate(with_names);
-            if asked.is_empty() || verdict.is_some() && verdict == filter.evaluate(conditions) {
+        for (Unjudged { topics, fetch, conditions }, count) in self.counts {
+            let asked: Vec<_> = topics.iter().filter_map(|open| Some((open, open.settle(filter, names)?))).collect();
+            let mut asked_groups =
+                fetch.and_then(|connection| groups.get(&connection)).map_or_default(ConnectionGroups::all);
+            asked_groups.retain(|group| !filter.conditions_met_by_group(group).is_empty());
+            let by_topics = asked.iter().map(|(_, (_, met))| *met);
+            let by_groups = asked_groups.iter().map(|group| filter.conditions_met_by_group(group));
+            let met = by_topics.chain(by_groups).fold(ConditionSet::EMPTY, ConditionSet::union);
+            let verdict = filter.evaluate(conditions | Conditions::all_met(met));
+            if met.is_empty() || verdict.is_some() && verdict == filter.evaluate(conditions) {
                 continue;
             }
             missed.messages += count;
+            missed.groups.extend(asked_groups.into_iter().cloned());
             for (open, (topic, _)) in asked {
                 missed.is_inferred |= topic.is_inferred;
                 missed.lacks_id |= matches!(open, OpenTopic::Name { .. });

@@ -42,7 +42,7 @@ use kafkascope_traffic::capture::{Captures, Damage, Notice, PacketCounters, Payl
 pub use kafkascope_traffic::conversation::UNKNOWN_PROTOCOL;
 use kafkascope_traffic::conversation::{self, Event, Message, ProxyCounters};
 use kafkascope_traffic::stream::{self, KeyLog, Spans, TlsCounters, Transport};
-pub use late_names::{LateNameCounter, Missed, TopicInferrer};
+pub use late_names::{Inferred, Inferrer, LateNameCounter, Missed};
 pub use ordered::fill_in_order;
 pub use relay::run_relayed;
 pub use selection::{Numbers, Selection};
@@ -320,7 +320,7 @@ pub struct CaptureInput<'p> {
     pub jobs: NonZeroUsize,
     /// Finds the offsets and fates of batches. Reports of records need it.
     pub batch_outcomes: Option<NewBatchOutcomes>,
-    /// For a stream whose filter asks for topics.
+    /// For a stream whose filter asks for topics or groups, or whose output shows groups.
     pub late_names: Option<LateNameCounter<'p>>,
     /// Damage that the caller found when it looked for the first packet.
     pub early_damage: Vec<Damage>,
@@ -388,7 +388,7 @@ pub struct Summary {
     pub omissions: Omissions,
     /// The names of topics after the last message of captures.
     pub topics: TopicNames,
-    /// What the filter has judged without a name that it asks for.
+    /// What a stream has judged or shown without a name that came later.
     pub missed: Missed,
     /// Names the chosen fields that had no values, or lacked some of them.
     pub empty_fields: Option<String>,

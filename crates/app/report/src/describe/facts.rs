@@ -258,11 +258,11 @@ impl<'a> Facts<'a> {
     }
 }
 
-/// Files each event under its client or host, its group and its topic. Events without a client are also the cluster's.
+/// Files each event under its client or host, its groups and its topics. Events without a client are also the cluster's.
 fn by_subject(events: &[StoryEvent]) -> HashMap<Subject, Vec<&StoryEvent>> {
     let mut index = HashMap::<Subject, Vec<&StoryEvent>>::default();
     for event in events.iter().filter(|event| event.is_selected && event.kind != EventType::LastError) {
-        let Subject { client, host, group, topic, .. } = event.subject;
+        let Subject { client, host, group, .. } = event.subject;
         let is_of_host = host.is_some() && client.is_none();
         if client.is_some() || group.is_none() {
             let own = index.entry(Subject { client, host, ..Subject::ALL }).or_default();
@@ -274,11 +274,11 @@ fn by_subject(events: &[StoryEvent]) -> HashMap<Subject, Vec<&StoryEvent>> {
         if is_of_host || host.is_some() && changes_topics {
             index.entry(Subject::ALL).or_default().push(event);
         }
-        if let Some(group) = group {
-            index.entry(Subject::ALL.group(group)).or_default().push(event);
-        }
-        if let Some(topic) = topic {
-            index.entry(Subject::ALL.topic(topic)).or_default().push(event);
+        for resource in event.all_resources().filter(|resource| resource.transaction().is_none()) {
+            let of_resource = index.entry(Subject::ALL.resource(resource)).or_default();
+            if !of_resource.last().is_some_and(|last| std::ptr::eq(*last, event)) {
+                of_resource.push(event);
+            }
         }
     }
     index

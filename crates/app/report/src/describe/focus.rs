@@ -62,7 +62,9 @@ impl Focus {
         focus.add_topics(selection);
         focus.add_neighbors(selection);
         focus.add_failed_connections(selection);
-        let has_traffic = !focus.hosts.is_empty() || !focus.topics.is_empty();
+        focus.topics.extend(selection.changed_topics());
+        focus.groups.extend(selection.changed_groups());
+        let has_traffic = !focus.hosts.is_empty() || !focus.topics.is_empty() || !focus.groups.is_empty();
         // A broker can be described even if it has no clients here.
         let has_broker =
             !selection.scope.chooses_flows() && selection.has_broker_name(nodes::all_names(selection.scene));

@@ -15,6 +15,7 @@ use super::sections::encrypted;
 use super::sums::Sent;
 use super::tables::{brokers, clients, topics};
 use super::values::{instances, milliseconds, raw_name, with_known_counts};
+use crate::events;
 
 pub(crate) fn outline<'a>(facts: &'a Facts<'a>) -> Json<'a> {
     let partitions = facts.selection.partitions().map(|(place, account)| partition(facts, place, account));
@@ -30,7 +31,7 @@ pub(crate) fn outline<'a>(facts: &'a Facts<'a>) -> Json<'a> {
         ("clients", COUNTED, Json::rows(clients::json(facts))),
         ("partitions", COUNTED, Json::rows(partitions)),
         ("replicas", COUNTED, Json::rows(cluster::replicas(facts))),
-        ("events", COUNTED, Json::rows(chosen_events(facts).map(|chosen| event(facts, chosen)))),
+        ("events", COUNTED, Json::rows(chosen_events(facts).map(|chosen| events::object(chosen, facts.names)))),
         ("flows", COUNTED, Json::Object(Breaks::BetweenItems, flows)),
     ];
     Json::of_figures(Breaks::BetweenItems, facts.filtering(), members)
@@ -78,34 +79,20 @@ fn reader(facts: &Facts<'_>, reader: &Reader<'_>) -> Value {
     with_known_counts(&facts.models.coverage, object)
 }
 
-/// The events of the chosen clients and their hosts, and those of the chosen groups and topics that have no client.
+/// The events of the chosen clients and their hosts, and those of the chosen groups and topics.
 fn chosen_events<'a>(facts: &'a Facts<'a>) -> impl Iterator<Item = &'a StoryEvent> {
     let selection = facts.selection;
     let mut senders = HashSet::default();
     for client in selection.clients() {
         senders.extend([Subject::of(client.instance), Subject::ALL.host(client.instance.host)]);
     }
-    facts.events().filter(move |StoryEvent { subject, .. }| match subject.host {
+    let is_of_scope = move |subject: Subject| match subject.host {
         Some(host) => {
             facts.scope.is_all() || senders.contains(&Subject { client: subject.client, ..Subject::ALL.host(host) })
         }
         None => {
             facts.scope.client.is_none() && selection.has_group(subject.group) && selection.has_topic(subject.topic)
         }
-    })
-}
-
-fn event(facts: &Facts<'_>, event: &StoryEvent) -> Value {
-    let names = facts.names;
-    let (evidence, number) = event.evidence.parts();
-    json!({
-        "time": event.time.to_string(),
-        "kind": event.kind.name(),
-        "subject": event.subject.client.map_or_else(|| event.subject.name(names), |client| names.client(client)),
-        "host": event.subject.host.map(|host| host.to_string()),
-        "filter": event.subject.filter(names),
-        "summary": event.summary(names),
-        evidence: number,
-        "cluster": event.cluster.and_then(|cluster| names.cluster_id(cluster)),
-    })
+    };
+    facts.events().filter(move |event| is_of_scope(event.subject) || selection.asks_for_event(event))
 }

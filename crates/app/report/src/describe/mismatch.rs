@@ -3,7 +3,8 @@
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_base::text::display_text;
 use kafkascope_base::user_info::arguments::hidden;
-use kafkascope_models::scene::replicated;
+use kafkascope_models::observation::Resource;
+use kafkascope_models::scene::{StoryEvent, replicated};
 use kafkascope_query::filter::Pattern;
 
 use super::selection::{Selection, host_of};
@@ -75,14 +76,18 @@ fn first_unmatched(selection: Selection<'_>) -> Option<Unmatched<'_>> {
         let known = clients().map(|client| names.client(client.client())).collect();
         return Some(Unmatched { kind: Kind::Client, pattern, known });
     }
-    let groups = || models.groups.all().map(|(name, _)| *name);
+    let changed = || scene.events.iter().filter(|event| event.is_command).flat_map(StoryEvent::all_resources);
+    let groups = || models.groups.all().map(|(name, _)| *name).chain(changed().filter_map(Resource::group));
     if let Some(pattern) = &scope.group
         && !selection.has_group(groups())
     {
         let known = groups().map(|group| names.text(group)).collect();
         return Some(Unmatched { kind: Kind::Group, pattern, known });
     }
-    let topics = || scene.flows.topics.keys().copied().chain(replicated(models).map(|((topic, _), _)| topic));
+    let topics = || {
+        let in_metadata = replicated(models).map(|((topic, _), _)| topic);
+        scene.flows.topics.keys().copied().chain(in_metadata).chain(changed().filter_map(Resource::topic))
+    };
     if let Some(pattern) = &scope.topic
         && !selection.has_topic(topics())
     {

@@ -7,7 +7,7 @@ use kafkascope_base::duration::Duration;
 use kafkascope_base::table::truncate;
 use kafkascope_base::units::amount;
 use kafkascope_findings::Finding;
-use kafkascope_models::observation::{EventType, Symbol};
+use kafkascope_models::observation::{EventType, Resource, Symbol};
 use kafkascope_models::scene::StoryEvent;
 
 use super::facts::{COUNTED, Facts};
@@ -67,11 +67,14 @@ pub(super) fn changes(facts: &Facts<'_>) -> Vec<String> {
     let names = facts.names;
     let mut changes: Vec<_> = facts.events().filter(|event| event.is_command).collect();
     if let Some(focus) = facts.focus_on_flows() {
-        let chosen: HashSet<&[u8]> = focus.topics.iter().chain(&focus.groups).map(|name| names.bytes(*name)).collect();
-        changes.retain(|event| {
-            let mut affected = event.resources.iter().chain(&event.subject.topic).chain(&event.subject.group);
-            affected.any(|name| chosen.contains(names.bytes(*name)))
-        });
+        // The topics that have had one name are all chosen by it.
+        let topics: HashSet<&[u8]> = focus.topics.iter().map(|topic| names.bytes(*topic)).collect();
+        let is_chosen = |resource| match resource {
+            Resource::Topic(topic) => topics.contains(names.bytes(topic)),
+            Resource::Group(group) => focus.groups.contains(&group),
+            Resource::Transaction(_) => false,
+        };
+        changes.retain(|event| event.all_resources().any(is_chosen));
     }
     if !facts.shows_routine() {
         changes.retain(|event| !is_purge(facts, event));
@@ -79,7 +82,7 @@ pub(super) fn changes(facts: &Facts<'_>) -> Vec<String> {
     let earlier = changes.len().saturating_sub(MAX_CHANGES);
     let mut lines = Vec::new();
     for event in changes.iter().skip(earlier) {
-        let who = event.subject.client.map(|client| names.quoted_client(client) + " ").unwrap_or_default();
+        let who = event.actor(names).map(|actor| actor + " ").unwrap_or_default();
         let what = truncate(&event.summary(names), MAX_CHANGE_WIDTH);
         lines.push(format!("At {} ({}), {who}{what}", facts.clock.at(event.time), event.evidence));
     }
@@ -91,8 +94,8 @@ pub(super) fn changes(facts: &Facts<'_>) -> Vec<String> {
 
 /// Kafka Streams deletes what it has read from its own repartition topics, all the time.
 fn is_purge(facts: &Facts<'_>, event: &StoryEvent) -> bool {
-    let mut topics = event.resources.iter().chain(&event.subject.topic);
-    event.kind == EventType::RecordsDeleted && topics.all(|topic| facts.names.bytes(*topic).ends_with(b"-repartition"))
+    let mut topics = event.all_resources().filter_map(Resource::topic);
+    event.kind == EventType::RecordsDeleted && topics.all(|topic| facts.names.bytes(topic).ends_with(b"-repartition"))
 }
 
 /// The headline of a finding, with its evidence if the user has asked for details.

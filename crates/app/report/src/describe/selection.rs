@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use kafkascope_document::Scope;
 use kafkascope_models::model::Models;
-use kafkascope_models::observation::{Instance, Place, Symbol};
-use kafkascope_models::scene::{Account, Node, Profile, Reader, Scene};
+use kafkascope_models::observation::{Instance, Place, Resource, Symbol};
+use kafkascope_models::scene::{Account, Node, Profile, Reader, Scene, StoryEvent};
 
 use super::nodes;
 
@@ -56,6 +56,35 @@ impl<'a> Selection<'a> {
     /// The readers of a partition that fit `--group`.
     pub(super) fn readers(self, account: &'a Account<'a>) -> impl Iterator<Item = &'a Reader<'a>> {
         account.readers.iter().filter(move |reader| self.has_group(reader.group))
+    }
+
+    /// Whether `--topic` or `--group` asks for an event, whoever has caused it. A tool is no client of what it changes.
+    pub(super) fn asks_for_event(self, event: &StoryEvent) -> bool {
+        let Scope { client, broker, topic, group, .. } = self.scope;
+        let has_names = topic.is_some() || group.is_some();
+        has_names
+            && client.is_none()
+            && broker.is_none()
+            && event.is_selected
+            && self.has_topic(event.all_resources().filter_map(Resource::topic))
+            && self.has_group(event.all_resources().filter_map(Resource::group))
+    }
+
+    /// The topics of the events that are [asked for](Selection::asks_for_event), if `--topic` has chosen them.
+    pub(super) fn changed_topics(self) -> impl Iterator<Item = Symbol> {
+        let topics = self.changed_resources().filter_map(Resource::topic);
+        topics.filter(move |topic| self.scope.topic.is_some() && self.has_topic([*topic]))
+    }
+
+    /// Like [`Selection::changed_topics`], for `--group`.
+    pub(super) fn changed_groups(self) -> impl Iterator<Item = Symbol> {
+        let groups = self.changed_resources().filter_map(Resource::group);
+        groups.filter(move |group| self.scope.group.is_some() && self.has_group([*group]))
+    }
+
+    fn changed_resources(self) -> impl Iterator<Item = Resource> {
+        let changes = self.scene.events.iter().filter(|event| event.is_change());
+        changes.filter(move |event| self.asks_for_event(event)).flat_map(StoryEvent::all_resources)
     }
 
     pub(super) fn has_client(self, Instance { id, host }: Instance) -> bool {

@@ -114,7 +114,7 @@ pub(super) fn report<'p>(
     let analysis = results.analysis;
     let filtering = analysis.filtering();
     let findings = results.findings.get(..MAX_FINDINGS).unwrap_or(&results.findings);
-    let changes = events::rows(analysis, |_| true);
+    let changes = events::rows(analysis);
     let Digest { mut totals, tables, connections } = Digest::new(analysis, results.summary, options);
     let clock = |time| interval_label(time, 0, &options.zone);
 

@@ -66,6 +66,11 @@ impl Query {
         matches!(self.rows, Rows::Grouping(..))
     }
 
+    /// Whether it groups by the field `group`.
+    pub fn shows_groups(&self) -> bool {
+        matches!(&self.rows, Rows::Grouping(grouping, ..) if grouping.shows_groups())
+    }
+
     /// A name of both a table and a field means the table, unless only the field has the column to sort by.
     /// `interval` is in nanoseconds.
     pub fn new(

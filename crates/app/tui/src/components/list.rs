@@ -12,6 +12,7 @@ use kafkascope_config::action::{Action, Motion};
 use kafkascope_formats::list::layout::Column;
 use kafkascope_index::Step;
 use kafkascope_os::history::FilterHistory;
+use kafkascope_report::inference;
 
 use self::filtering::TopicNames;
 use super::context::Context;
@@ -46,6 +47,8 @@ pub(crate) struct List {
     filter: ActiveFilter,
     history: Option<FilterHistory>,
     topic_names: TopicNames,
+    /// Infers the groups of fetches for a column. The job of a filter does that itself.
+    group_finder: Worker<(), ()>,
     sorter: Worker<SortJob, Vec<u64>>,
     /// The order that the user has asked for, which may still be being computed.
     sort_key: Option<SortBy>,
@@ -81,6 +84,9 @@ impl List {
             filter: ActiveFilter::new(filter),
             history: options.history.clone(),
             topic_names: TopicNames::default(),
+            group_finder: workers.add("finding the groups of fetches", |index, (), context| {
+                inference::prepare_groups(index, &context.cancelled);
+            }),
             sorter: workers.add("sorting", |index, job, context| sort::sort(index, &job, context)),
             sort_key: None,
             selected_rows: BTreeSet::new(),

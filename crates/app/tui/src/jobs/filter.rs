@@ -6,7 +6,7 @@ use kafkascope_index::MessageIndex;
 use kafkascope_index::matching::{self, Follower, Matches};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{Filter, OmissionCounter, Omissions};
-use kafkascope_report::inferred_topics;
+use kafkascope_report::inference;
 use kafkascope_traffic::capture::Flow;
 
 use super::messages::MessageList;
@@ -102,7 +102,7 @@ pub(crate) fn filter<'p>(
     // The start of a file may suggest a name that its end puts in doubt.
     let status = index.status();
     if status.finished || status.input.flow == Flow::Stream {
-        inferred_topics::prepare_index(index, &filter, &context.cancelled);
+        inference::prepare_index(index, &filter, &context.cancelled);
     }
     let follower = Follower { cancelled: &context.cancelled, wait: &|| context.wait_for_index() };
     matching::follow(index, decoding, filter, follower, &|matches, is_current| {

@@ -42,6 +42,10 @@ impl Fields {
         self.columns.clone()
     }
 
+    pub(crate) fn shows_groups(&self) -> bool {
+        self.columns.as_ref().is_some_and(|columns| columns.shows_groups())
+    }
+
     /// Adds or removes a column, after which all rows have to be decoded again. Returns whether it was added.
     pub(crate) fn toggle(&mut self, name: &str, catalog: &Catalog) -> Result<bool, String> {
         let mut shown: Vec<_> = self.shown.iter().filter(|other| other.name != name).cloned().collect();

@@ -61,6 +61,16 @@ fn a_response_has_the_group_of_its_request_and_no_column_has_a_password() {
 }
 
 #[test]
+fn a_fetch_gets_its_group_when_that_becomes_a_column() {
+    with_ui(&kafkascope_testing::capture_path("groups-and-peek"), (140, 40), MONOCHROME, |ui| {
+        ui.press("f \"client_id=biller api in {SyncGroup, Fetch}\" enter g g enter");
+        ui.select_node("GroupId");
+        ui.press("I");
+        ui.wait_for(|ui| ui.below("group", 4) == ["billing"; 4]);
+    });
+}
+
+#[test]
 fn a_narrow_list_has_clients_and_an_empty_one_says_why() {
     with_ui(&capture("44-java-none.pcap"), (80, 24), MONOCHROME, |ui| assert_eq!(ui.below("Client", 1), ["p-none"]));
     with_ui(&production(), (200, 24), MONOCHROME, |ui| {

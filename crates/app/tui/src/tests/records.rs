@@ -146,7 +146,8 @@ fn stored_runs_keep_their_places_and_histories() {
             is_aborted: random.choice([None, Some(false), Some(true)]).unwrap(),
         };
         let batches = if random.bool() { vec![own] } else { Vec::new() };
-        let history = Arc::new(History { role, resends: random.bool().then_some(message - 1), batches });
+        let history =
+            Arc::new(History { role, resends: random.bool().then_some(message - 1), batches, share_group: None });
         let first = random.u32(..200);
         let run = Run { message, batch: own.start, positions: first..first + random.u32(1..4), history };
         runs.push(&run);

@@ -107,3 +107,14 @@ fn a_filter_on_live_traffic_finds_it_too() {
         ui.assert_shown(&["topic name inferred"]);
     });
 }
+
+#[test]
+fn a_filter_finds_the_fetches_of_a_group() {
+    let mut ui = start_ui(&options(), &kafkascope_testing::capture_path("groups-and-peek"), (240, 40));
+    ui.press("f \"client_id=biller Fetch\" enter");
+    let fetches = ui.app.list().len();
+    assert!(fetches > 2);
+    ui.press("esc f \"group=billing Fetch\" enter");
+    assert_eq!(ui.app.list().len(), fetches);
+    ui.assert_shown(&["group=billing"]);
+}

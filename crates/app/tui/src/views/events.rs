@@ -12,7 +12,7 @@ use crate::table::target::Target;
 
 pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>, format: TimeFormat) -> Sheet {
     let (theme, mut sheet) = (examiner.theme, Sheet::default());
-    let (events, start) = (events::rows(&examination.analysis, |_| true), summary.start.unwrap_or_default());
+    let (events, start) = (events::rows(&examination.analysis), summary.start.unwrap_or_default());
     let (count, mut previous) = (events.len(), None);
     let row = |event: EventRow| {
         let time = format.text(event.time, start, previous.replace(event.time), &examiner.zone);

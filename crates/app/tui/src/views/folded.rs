@@ -15,7 +15,7 @@ use kafkascope_pipeline::{Input, Limit};
 use kafkascope_protocol::dissect::{DecodeOptions, Inferences};
 use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_query::zone::Zone;
-use kafkascope_report::inferred_topics;
+use kafkascope_report::inference;
 
 use super::pace::Pace;
 use super::writer::{MAX_ROWS, note_limit};
@@ -96,7 +96,7 @@ fn fold_index<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>, job: Jo
     let options = Options { decoding, zone: &job.zone, fields: None, selector: Selector::Filter };
     // Only writing could fail.
     let Ok((mut folded, mut summary)) = fold::fold_stored(input, stored, options) else { return };
-    let inferences = Inferences::new(inferred_topics::in_index(index, &context.cancelled));
+    let inferences = Inferences::new(inference::topics_in_index(index, &context.cancelled));
     let names = index.topics().with_inferences(Some(inferences));
     folded.name_topics(&names);
     folded.note_inferences(&names);

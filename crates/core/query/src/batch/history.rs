@@ -1,6 +1,9 @@
 //! What other messages say about the batches of a message.
 
 use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::GroupId;
+use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_traffic::conversation::Message;
 
 /// The history of the records in a message.
 #[derive(Debug, Clone, Default)]
@@ -8,6 +11,8 @@ pub struct History {
     pub role: Role,
     /// The request that sent them before.
     pub resends: Option<u64>,
+    /// The group that the request for a `ShareFetch` response names.
+    pub share_group: Option<GroupId>,
     /// In wire order.
     pub batches: Vec<BatchHistory>,
 }
@@ -40,9 +45,26 @@ pub enum Role {
     Fetched,
     /// Fetched by another broker.
     Replicated,
+    /// Part of a snapshot of the metadata log, which a node has fetched.
+    Snapshot,
 }
 
 impl Role {
+    /// The role of the records in a message.
+    #[inline]
+    pub fn of(message: &Message<'_, '_>) -> Self {
+        match message.side() {
+            Side::Request => Self::Produced,
+            Side::Response if message.key() == Some(ApiKey::FETCH_SNAPSHOT) => Self::Snapshot,
+            Side::Response => Self::of_fetch(message.is_replication()),
+        }
+    }
+
+    /// Whether the records pass between the nodes of a cluster.
+    pub fn is_replication(self) -> bool {
+        matches!(self, Self::Replicated | Self::Snapshot)
+    }
+
     /// The role of the records in a fetch of a consumer, or of another broker.
     pub fn of_fetch(is_replication: bool) -> Self {
         if is_replication { Self::Replicated } else { Self::Fetched }
@@ -53,6 +75,7 @@ impl Role {
             Self::Produced => "produced",
             Self::Fetched => "fetched",
             Self::Replicated => "replicated",
+            Self::Snapshot => "snapshot",
         }
     }
 }

@@ -10,6 +10,7 @@ use kafkascope_protocol::protocol::Catalog;
 
 use super::history::History;
 use super::{Batch, Decoded, Record};
+use crate::acquired::Delivery;
 use crate::cell::Contents;
 use crate::names::code_name;
 
@@ -59,7 +60,8 @@ pub fn notes(of_batch: &[String], record: &Record) -> String {
     let internal_schema = if record.is_internal { schema } else { None };
     let damage = (record.faults > 0).then_some("damaged");
     let undecoded = [decoding_note("key", &record.key_decoded), decoding_note("value", &record.value_decoded)];
-    let own = damage.into_iter().chain(undecoded.iter().flatten().map(String::as_str));
+    let delivery = record.delivery.and_then(delivery_note);
+    let own = delivery.as_deref().into_iter().chain(damage).chain(undecoded.iter().flatten().map(String::as_str));
     let mut text = String::new();
     for note in internal_schema.into_iter().chain(of_batch.iter().map(String::as_str)).chain(own) {
         text.reserve(note.len() + 4);
@@ -67,6 +69,15 @@ pub fn notes(of_batch: &[String], record: &Record) -> String {
     }
     text.extend((!text.is_empty()).then_some(')'));
     text
+}
+
+/// The first delivery of a record is the usual case, and needs no note.
+fn delivery_note(delivery: Delivery) -> Option<String> {
+    match delivery {
+        Delivery::Acquired(1) => None,
+        Delivery::Acquired(count) => Some(format!("delivery count {count}")),
+        Delivery::NotAcquired => Some("not acquired".to_owned()),
+    }
 }
 
 /// What has gone wrong with a batch.

@@ -253,7 +253,7 @@ impl<'m, 'p> Contents<'m, 'p> {
                 }
                 // The body itself has been evaluated before, but payloads such as assignments name partitions too.
                 Getter::Body(_) => {
-                    if condition.field.extent().is_place()
+                    if condition.field.is_in_payloads()
                         && let Some(place) = payload.zip(field)
                     {
                         evaluation.note_in_payload(number, place, member, value);

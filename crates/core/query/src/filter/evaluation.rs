@@ -4,7 +4,7 @@ use kafkascope_protocol::dissect::{
     BatchInfo, DecodeOptions, Member, RecordsOverview, Span, Value, producer_ids, uuid_text,
 };
 use kafkascope_protocol::protocol::{Field, FieldRole, Meaning, Plan};
-use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, ScopeId, Selection};
+use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, ResourceReader, ScopeId, Selection};
 
 use super::cursor::Cursor;
 use super::elements::{Elements, Kind};
@@ -12,13 +12,13 @@ use super::field::Getter;
 use super::meanings::Meanings;
 use super::role::{BatchRole, Candidate, Reading, Role, Topic, topic_in};
 use super::topic::Topics;
-use super::{Condition, ConditionSet, Operand};
+use super::{Condition, ConditionSet, Operand, resource};
 use crate::filter;
 
 /// The fields of a message version that conditions refer to.
 #[derive(Debug)]
 pub(super) struct Program<'p> {
-    pub(super) selection: Selection<'p, Target>,
+    pub(super) selection: Selection<'p, Target<'p>>,
     /// Conditions with fields in this version.
     pub(super) selected: ConditionSet,
     /// Whether the message can contain records or payloads.
@@ -28,18 +28,18 @@ pub(super) struct Program<'p> {
 
 /// A condition on a selected field.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Target {
+pub(super) struct Target<'p> {
     condition: u8,
     role: Role,
-    /// Set if the value may say which topic or partition its struct is about.
-    meaning: Option<Meaning>,
+    /// For the values in an array, it is the array. The codes of errors are selected without it.
+    field: Option<&'p Field>,
     /// The field is an array of values. These have another target, and its length isn't compared.
     is_only_for_null: bool,
 }
 
-impl Target {
-    fn new(condition: u8, role: Role, meaning: Option<Meaning>) -> Self {
-        Self { condition, role, meaning, is_only_for_null: false }
+impl<'p> Target<'p> {
+    fn new(condition: u8, role: Role, field: Option<&'p Field>) -> Self {
+        Self { condition, role, field, is_only_for_null: false }
     }
 }
 
@@ -54,7 +54,7 @@ impl<'p> Program<'p> {
                 let Some(role) = condition.field.role_of(&Candidate { plan, field, ty, keys: &path.keys }) else {
                     continue;
                 };
-                let target = Target::new(number, role, field.meaning);
+                let target = Target::new(number, role, Some(field));
                 if selection.select(ScopeId::TOP, path, target).is_some() {
                     selected.insert(number);
                 }
@@ -80,7 +80,10 @@ impl<'p> Program<'p> {
                     meaning => matches!(meaning, Some(Meaning::Topic | Meaning::TopicId)),
                 };
                 if is_needed && !path.elements {
-                    selection.select(ScopeId::TOP, path, Target::new(0, Role::Place, field.meaning));
+                    selection.select(ScopeId::TOP, path, Target::new(0, Role::Place, Some(field)));
+                }
+                if resource::is_in_field(plan, field) {
+                    selection.select(ScopeId::TOP, path, Target::new(0, Role::Resource, Some(field)));
                 }
             });
         }
@@ -112,6 +115,7 @@ pub(super) struct Evaluation<'m, 'p> {
     counting: Option<u8>,
     /// Name of the client library.
     software: Vec<u8>,
+    pub(super) resources: ResourceReader,
     /// If this is set, no condition stays met. Instead, each field that meets one is added here.
     pub(super) meanings: Option<Meanings>,
 }
@@ -138,6 +142,7 @@ impl<'m, 'p> Evaluation<'m, 'p> {
             records: None,
             counting: None,
             software: Vec::new(),
+            resources: ResourceReader::default(),
             meanings: None,
         }
     }
@@ -309,10 +314,10 @@ impl<'m, 'p> Evaluation<'m, 'p> {
         value: Value<'_>,
     ) {
         let condition = self.conditions.get(usize::from(number));
-        if let Some(role) =
-            condition.and_then(|condition| condition.field.role_of(&Candidate::new(plan, field, member)))
-        {
-            self.value(number, role, member, value);
+        match condition.and_then(|condition| condition.field.role_of(&Candidate::new(plan, field, member))) {
+            Some(Role::Resource) => self.note_resource(field, value),
+            Some(role) => self.value(number, role, member, value),
+            None => {}
         }
     }
 
@@ -430,9 +435,12 @@ fn has_each_offset(records: &[u8]) -> bool {
     overview.compressed_messages == 0 && last.abs_diff(first).checked_add(1) == overview.records.checked_add(markers)
 }
 
-impl<'p> FieldConsumer<'p, Target> for Evaluation<'_, 'p> {
-    fn field(&mut self, target: &Target, member: Member<'p>, value: FieldValue<'_>, _: Span) {
-        let Target { condition: number, role, meaning, is_only_for_null } = *target;
+impl<'p> FieldConsumer<'p, Target<'p>> for Evaluation<'_, 'p> {
+    fn field(&mut self, target: &Target<'p>, member: Member<'p>, value: FieldValue<'_>, _: Span) {
+        let Target { condition: number, role, field, is_only_for_null } = *target;
+        if let (Role::Resource, Some(field), FieldValue::Value(value)) = (role, field, value) {
+            return self.note_resource(field, value);
+        }
         if !self.open().contains(number) && role != Role::Place {
             return;
         }
@@ -447,7 +455,8 @@ impl<'p> FieldConsumer<'p, Target> for Evaluation<'_, 'p> {
             }
         };
         // Other fields have a target for their place.
-        let meaning = if role == Role::Place || member.field().is_none() { meaning } else { None };
+        let says_place = role == Role::Place || member.field().is_none();
+        let meaning = field.filter(|_| says_place).and_then(|field| field.meaning);
         self.at_place((member, meaning), value, |evaluation| evaluation.value(number, role, member, value));
     }
 

@@ -26,6 +26,7 @@ pub use self::paths::JsonPath;
 pub use self::row::{EmptyRow, ReadCell, RowData, RowGetter, RowKind, Varies};
 pub use self::whole::{WholeGetter, WholeValue};
 use super::role::{Candidate, Role};
+use crate::acquired::DELIVERY_COUNT;
 
 /// Type of a field's values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -171,7 +172,16 @@ pub fn find_in(rows: RowKind, name: &str) -> Option<FieldInfo> {
     if rows == RowKind::Batches && name.eq_ignore_ascii_case("key") {
         return declared_for(RowKind::Records, name);
     }
+    // As a path, it would have the counts of all ranges in the record's partition.
+    if rows.has_records() && is_delivery_count(name) {
+        return declared_for(RowKind::Records, DELIVERY_COUNT);
+    }
     rows.visible().iter().find_map(|kind| declared_for(*kind, name))
+}
+
+fn is_delivery_count(name: &str) -> bool {
+    let last = name.rsplit_once("acquiredRecords.").map_or(name, |(_, last)| last);
+    last.replace('_', "").eq_ignore_ascii_case(DELIVERY_COUNT)
 }
 
 /// Finds a field that only records or batches have.

@@ -30,8 +30,7 @@ impl Inherited {
         let of_request = in_schema(filter, request);
         let mut in_body = of_request;
         if request.has_payloads() {
-            in_body
-                .insert_all(filter.in_contents.union(filter.select(|condition| condition.field.extent().is_place())));
+            in_body.insert_all(filter.in_contents.union(filter.select(|condition| condition.field.is_in_payloads())));
         }
         let in_records = if request.has_records() { filter.in_contents } else { ConditionSet::EMPTY };
         let passed = filter.inheritable.without(of_response);

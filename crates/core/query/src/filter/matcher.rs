@@ -22,6 +22,7 @@ use super::{
     RowBits, RowFilter, RowKind, Source, Tree, Unsearched,
 };
 use crate::exchange::has_acks_0;
+use crate::fetch_groups::GroupsOfFetch;
 use crate::names::TOKEN_REFUSAL;
 use crate::row::RowBuilder;
 
@@ -59,9 +60,11 @@ struct Stages {
     body: ConditionSet,
     /// The conditions in `body` that may need more than the fields of the message's schema, such as records.
     contents: ConditionSet,
-    /// The conditions in `body` on topics, and those on topics or partitions.
+    /// The conditions in `body` on topics, and those on groups.
     topics: ConditionSet,
-    places: ConditionSet,
+    groups: ConditionSet,
+    /// The conditions in `body` that a payload can meet too.
+    in_payloads: ConditionSet,
     /// The bound conditions on the field `offset`.
     offsets: ConditionSet,
     /// The conditions in `body` that search the bytes of the message.
@@ -127,7 +130,8 @@ impl<'p> Matcher<'p> {
                 .union(filter.in_contents),
             topics: filter.conditions_on(&Field::Topic),
             offsets: filter.conditions_on(&Field::Offset).intersection(filter.binding.bound),
-            places: filter.select(|condition| condition.field.extent().is_place()),
+            groups: filter.conditions_on_groups(),
+            in_payloads: filter.select(|condition| condition.field.is_in_payloads()),
             bytes: filter
                 .select(|condition| matches!(condition.field, Field::Wireshark(field) if field.is_whole_message())),
             faults: filter.conditions_on(&Field::Fault),
@@ -631,7 +635,7 @@ impl<'p> Matcher<'p> {
                 evaluation.by_record = placed.intersection(stages.offsets);
             }
             if program.has_payloads {
-                contents.insert_all(wanted.intersection(stages.places));
+                contents.insert_all(wanted.intersection(stages.in_payloads));
             }
             if program.selected.intersects(wanted) {
                 program.selection.read((&message.layout, message.frame), u64::MAX, &mut evaluation);
@@ -653,6 +657,13 @@ impl<'p> Matcher<'p> {
             && let Some(session) = message.session_topics()
         {
             session.iter().for_each(|topic| evaluation.note_session_topic(stages.topics, topic.as_bytes()));
+        }
+        if stages.groups.intersects(evaluation.open())
+            && let Some(of_fetch) = GroupsOfFetch::of(message)
+        {
+            for group in of_fetch.of_message(message) {
+                stages.groups.numbers().for_each(|number| evaluation.note_text(number, group));
+            }
         }
         let (mut met, mut present) = (evaluation.met, evaluation.present);
         contents = contents.intersection(evaluation.open());

@@ -19,6 +19,7 @@ use kafkascope_traffic::conversation::Message;
 use super::record::{RecordHead, part_of};
 use super::rows::{RowFilter, RowValues};
 use super::{ConditionSet, Elements, EmptyRow, RowData, Unsearched};
+use crate::acquired::Acquisitions;
 use crate::batch::history::History;
 use crate::batch::{Batch, Decoded, Record, text};
 use crate::cell::{Contents, Header};
@@ -60,6 +61,7 @@ pub fn read<'m, 'p>(
         message,
         options,
         history,
+        acquisitions: Acquisitions::of(message),
         selection: Selection {
             filter: Some(filter).filter(|filter| !filter.accepts_all()),
             contents: filter.contents(options),
@@ -92,6 +94,7 @@ struct Reader<'r, 'm, 'p> {
     message: &'r Message<'m, 'p>,
     options: DecodeOptions<'p>,
     history: Option<&'r History>,
+    acquisitions: Acquisitions,
     selection: Selection<'m, 'p>,
     found: &'r mut dyn FnMut(Found<'_>),
     /// The current batch; between batches, topic and partition of the next one.
@@ -293,6 +296,7 @@ impl<'p> Reader<'_, '_, 'p> {
         let head = RecordHead { offset, timestamp, captured: self.message.time };
         record.offset = head.log_offset(self.message.side(), info, base_offset, records);
         record.control = info.filter(|info| info.is_control()).map(|_| -1);
+        record.delivery = self.acquisitions.delivery(self.batch.start, offset);
         (record.timestamp, record.faults, record.is_internal) = (timestamp, 0, false);
         (record.key_decoded, record.value_decoded) = Default::default();
         record.headers.clear();

@@ -33,6 +33,9 @@ pub enum Role {
     Topic,
     /// A topic or partition, read only to know where other values are.
     Place,
+    /// A part of the resource of a setting or an ACL. Only a [`ResourceReader`](kafkascope_protocol::select::ResourceReader)
+    /// can tell what it names.
+    Resource,
     /// A number, which is absent if it is negative.
     Number,
     /// A number that can be negative, as in `acks=-1`.
@@ -113,7 +116,7 @@ impl Role {
             Self::Plain => Some(Reading::Plain),
             Self::Text => text.filter(|text| !text.is_empty()).map(Reading::Text),
             Self::Topic => topic_in(value).map(Reading::Topic),
-            Self::Place => None,
+            Self::Place | Self::Resource => None,
             Self::Number => number.filter(|number| *number >= 0).map(Reading::Number),
             Self::Signed => number.map(Reading::Number),
             Self::FetchOffset => number.filter(|offset| *offset >= 0).map(Reading::FetchOffset),

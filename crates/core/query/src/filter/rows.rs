@@ -16,12 +16,15 @@ use super::field::{BatchValue, Extent};
 use super::role::Topic;
 use super::topic::Topics;
 use super::{Condition, ConditionSet, Conditions, Elements, Field, Filter, RowData, RowKind, Tree, Unsearched};
+use crate::fetch_groups::GroupsOfFetch;
 
 /// The conditions of a filter that differ between the rows of a message.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct RowBits {
     /// On topics and partitions.
     pub(super) place: ConditionSet,
+    /// On groups. They only differ in the fetches of a client that is in several.
+    group: ConditionSet,
     /// On producer ids and codecs.
     batch: ConditionSet,
     /// The conditions on codecs that accept `none`. A transaction marker meets them, even if its message doesn't.
@@ -54,6 +57,7 @@ impl RowBits {
         let only_in_batches = filter.in_contents.without(filter.beside_records);
         Self {
             place: filter.select(|condition| condition.field.own().extent().is_place()),
+            group: filter.conditions_on_groups(),
             batch: filter.select(|condition| matches!(condition.field.own().extent(), Extent::Batch(_))),
             of_markers: filter.select(|condition| condition.field == Field::Codec && condition.accepts_number(0)),
             offset,
@@ -79,8 +83,8 @@ impl RowBits {
         if message.layout.body.is_some_and(Plan::has_records) {
             return self;
         }
-        let Self { place, counts, only_of_batch, only_of_record, .. } = self;
-        Self { place, around: self.located(), counts, only_of_batch, only_of_record, ..Self::default() }
+        let Self { place, group, counts, only_of_batch, only_of_record, .. } = self;
+        Self { place, group, around: self.located(), counts, only_of_batch, only_of_record, ..Self::default() }
     }
 
     /// The conditions whose elements the rows of any message may ask for.
@@ -106,7 +110,7 @@ impl RowBits {
     /// What the conditions of a message say about all of its rows. A row can't meet what its message doesn't, except for
     /// the offset and the error that the broker answers with, the codec of a marker, and words.
     pub fn loosen(self, message: Conditions) -> Conditions {
-        let in_parts = self.place.union(self.batch).union(self.contents).union(self.around);
+        let in_parts = self.place.union(self.group).union(self.batch).union(self.contents).union(self.around);
         let may_miss = in_parts.intersection(message.met);
         let from_broker = self.offset.union(self.error);
         let may_add = from_broker.union(self.of_markers).union(self.words.without(message.met));
@@ -166,11 +170,15 @@ pub struct RowFilter<'f> {
     /// The result for all rows, if their message decides it.
     decided: Option<bool>,
     partitions: Option<&'f Tree>,
+    /// Set if the filter asks for groups, and those of the partitions differ.
+    groups: Option<GroupsOfFetch<'f>>,
     unsearched: Option<&'f Cell<Option<Unsearched>>>,
 }
 
 impl<'f> RowFilter<'f> {
     pub fn new(filter: &'f Filter, bits: RowBits, message: &Message<'f, '_>, known: Conditions) -> Self {
+        let groups = if bits.group.is_empty() { None } else { GroupsOfFetch::if_mixed(message) };
+        let bits = if groups.is_some() { bits } else { RowBits { group: ConditionSet::EMPTY, ..bits } };
         let common = bits.loosen(known);
         let decided = filter.expression.evaluate(common);
         Self {
@@ -179,6 +187,7 @@ impl<'f> RowFilter<'f> {
             message: common,
             decided,
             partitions: None,
+            groups,
             unsearched: None,
         }
     }
@@ -218,6 +227,11 @@ impl<'f> RowFilter<'f> {
 
     pub fn has_filter(&self) -> bool {
         self.filter.is_some()
+    }
+
+    /// Whether it has a condition on a field.
+    pub fn asks_for(&self, field: &Field) -> bool {
+        self.filter.is_some_and(|(filter, _)| !filter.conditions_on(field).is_empty())
     }
 
     pub fn accepts_all(&self) -> bool {
@@ -315,6 +329,10 @@ impl<'f> RowFilter<'f> {
             Extent::Partition => number(condition, row.partition),
             Extent::Batch(BatchValue::Codec) => number(condition, row.codec),
             Extent::Batch(BatchValue::ProducerId) => number(condition, row.producer),
+            Extent::Entity if condition.field == Field::Group => {
+                let group = self.groups.and_then(|groups| groups.of_partition(row.topic, row.topic_id, row.partition));
+                group.is_some_and(|group| condition.accepts_text(group))
+            }
             Extent::Client | Extent::Connection | Extent::Message | Extent::Entity | Extent::Row(_) => false,
             Extent::AnyElement if condition.field == Field::Error => number(condition, row.error),
             // The other conditions on records and elements are in `row.contents` and `self.partitions`.
@@ -322,7 +340,7 @@ impl<'f> RowFilter<'f> {
                 *condition.field.own() == Field::Offset && number(condition, row.offset)
             }
         });
-        let evaluated = self.bits.place.union(self.bits.of_records()).union(self.open_words());
+        let evaluated = self.bits.place.union(self.bits.group).union(self.bits.of_records()).union(self.open_words());
         let met = met.union(row.contents.intersection(self.bits.contents)).union(row.met);
         Conditions { evaluated, met: met.intersection(evaluated) }
     }

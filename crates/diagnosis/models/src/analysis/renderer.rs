@@ -100,7 +100,10 @@ impl<'p> AnalysisRenderer<'p> {
                 (self.decoding, records::Decoding::Unwanted),
                 (rows.filter, rows.history),
                 &mut |found| {
-                    if let Found::Record(batch, records::Record { control: None, .. }, _) = found {
+                    if let Found::Record(batch, record, _) = found
+                        && record.control.is_none()
+                        && record.is_acquired() != Some(false)
+                    {
                         *counts.entry(batch.start).or_default() += 1;
                     }
                 },

@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use foldhash::{HashMap, HashSet};
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::exchange::Exchange;
-use kafkascope_query::history::{BatchHistory, Role};
+use kafkascope_query::history::BatchHistory;
 
 use super::queue::{OpenBatch, Queue, Source, TransactionKey};
 use crate::model::{Ending, Listener, Models, Offset, Partitions, Sign, TransactionMarker, endings};
@@ -39,7 +39,7 @@ impl<'p> Listener<'p> for Annotator<'_, 'p> {
             (Some(request), _) if request.key == Some(ApiKey::PRODUCE) => {
                 self.add_produce_outcome(request, exchange);
             }
-            (request, Some(response)) => self.add_fetched(request, response, &models.partitions),
+            (request, Some(response)) => self.add_fetched(request, response, models),
             (_, None) => {}
         }
     }
@@ -88,9 +88,11 @@ impl Annotator<'_, '_> {
         }
     }
 
-    fn add_fetched(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>, partitions: &Partitions) {
-        if let Some(waiting) = self.queue.message(response.index) {
-            waiting.kept.history.role = Role::of_fetch(response.is_replication);
+    fn add_fetched(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>, models: &Models) {
+        if let Some(group) = request.and_then(|request| request.top().name(Field::Group))
+            && let Some(waiting) = self.queue.message(response.index)
+        {
+            waiting.kept.history.share_group = Some(models.names.bytes(group).into());
         }
         let isolation = request.and_then(|request| request.top().int(Field::IsolationLevel));
         let mut lists = aborted_transactions(response);
@@ -104,7 +106,7 @@ impl Annotator<'_, '_> {
             let source = Source::Fetched { connection: response.connection, place };
             for batch in row.batches() {
                 let history = BatchHistory {
-                    produced: partitions.produced(place, batch),
+                    produced: models.partitions.produced(place, batch),
                     is_aborted: aborted.as_mut().map(|aborted| aborted.advance_to(batch)),
                     ..BatchHistory::default()
                 };

@@ -1,10 +1,13 @@
 //! What changed when. The other models add their events while the messages pass, up to a limit for each kind.
 
 use crate::model::Subject;
-use crate::observation::{EventType, Reference, Symbol};
+use crate::observation::{EventType, Reference, Resource, Symbol};
 
 /// Each kind has its own limit, so that the failover of a large cluster leaves room for the others.
 const MAX_EVENTS_PER_KIND: usize = 1 << 16;
+
+/// The most topics or other resources that one event names.
+pub(crate) const MAX_RESOURCES: usize = 256;
 
 /// A change, and the first message that shows it.
 #[derive(Debug, Clone)]
@@ -25,14 +28,14 @@ pub enum EventKind {
     InSync { before: Box<[i32]>, after: Box<[i32]> },
     /// A transaction was aborted, but not by its producer.
     Abort,
-    /// The request of an administrator, with all that it names, and the topics for which it has succeeded.
+    /// The request of an administrator or a part of it, with all that it names, and the topics for which it has succeeded.
     Command {
         kind: EventType,
         summary: Box<str>,
         error: Option<i64>,
         /// No part of it has succeeded.
         is_refused: bool,
-        resources: Box<[Symbol]>,
+        resources: Box<[Resource]>,
         topics: Box<[Symbol]>,
         connection: u64,
     },

@@ -80,9 +80,6 @@ pub enum Field {
     /// Producer and first offset of an aborted transaction.
     AbortedProducer,
     AbortedFrom,
-    /// The first and the last offset of records that a share consumer has acquired.
-    AcquiredFirst,
-    AcquiredLast,
     /// 1 for `read_committed`.
     IsolationLevel,
     /// The time whose offset is looked up: -1 for the latest offset, -2 for the earliest.
@@ -147,8 +144,6 @@ pub enum Field {
     /// Where a follower's log parts from that of the leader.
     EpochEnd,
     ValidateOnly,
-    /// The name of a topic, group or anything else whose settings or ACLs are changed.
-    Resource,
 }
 
 /// Message (`request` and `response` stand for all of them), path and meaning. Fields that a version doesn't have are
@@ -234,8 +229,6 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("ShareFetchResponse", "responses.topicId", Field::Topic),
     ("ShareFetchResponse", "responses.partitions.partitionIndex", Field::Partition),
     ("ShareFetchResponse", "responses.partitions.records", Field::Records),
-    ("ShareFetchResponse", "responses.partitions.acquiredRecords.firstOffset", Field::AcquiredFirst),
-    ("ShareFetchResponse", "responses.partitions.acquiredRecords.lastOffset", Field::AcquiredLast),
     ("FindCoordinatorResponse", "nodeId", Field::NodeId),
     ("FindCoordinatorResponse", "coordinators.nodeId", Field::NodeId),
     ("FindCoordinatorResponse", "host", Field::Host),
@@ -281,10 +274,6 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("WriteTxnMarkersRequest", "markers.transactionResult", Field::Committed),
     ("SaslHandshakeRequest", "mechanism", Field::Mechanism),
     ("SaslAuthenticateResponse", "sessionLifetimeMs", Field::SessionLifetime),
-    ("AlterConfigsRequest", "resources.resourceName", Field::Resource),
-    ("IncrementalAlterConfigsRequest", "resources.resourceName", Field::Resource),
-    ("CreateAclsRequest", "creations.resourceName", Field::Resource),
-    ("DeleteAclsRequest", "filters.resourceNameFilter", Field::Resource),
     ("DeleteTopicsRequest", "topicNames[]", Field::Topic),
     ("DeleteGroupsRequest", "groupsNames[]", Field::Group),
     ("request", "validateOnly", Field::ValidateOnly),

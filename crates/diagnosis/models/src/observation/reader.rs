@@ -27,7 +27,7 @@ use super::symbols::{Tag, UNNAMED};
 use super::validated::{Examined, RecordsField, Validated};
 use super::{
     Batch, BatchIdentity, Carried, EventType, Fact, FactValue, Field, MAX_FACTS, METADATA_LOG, Misfit, NONE, Needs,
-    Observation, RowData, Shape, Symbol, compacted, outline, statements, values,
+    Observation, RowData, Shape, Symbol, changes, compacted, outline, statements, values,
 };
 
 /// Bytes of a batch that are examined for text.
@@ -53,6 +53,7 @@ impl<'p> Observation<'p> {
             && self.step.is_none()
             && self.leaders.is_none()
             && self.statements.is_empty()
+            && self.changes.is_empty()
     }
 
     /// The bytes of a Produce request. Small ones are copied, because memory is slow to free on another thread.
@@ -96,6 +97,7 @@ struct Recipe<'p> {
     selection: Selection<'p, Field>,
     validity: Option<Validity>,
     has_statements: bool,
+    has_changes: bool,
     command: Option<EventType>,
     refusals: Option<Refusals<'p>>,
 }
@@ -281,6 +283,7 @@ impl<'p> ObservationReader<'p> {
             is_of_metadata_log: false,
             statements: Vec::new(),
             command: None,
+            changes: Box::default(),
         }
     }
 
@@ -302,11 +305,12 @@ impl<'p> ObservationReader<'p> {
         };
         match message.layout.body {
             Some(plan) => {
-                let Recipe { selection, validity, has_statements, command, refusals } =
+                let Recipe { selection, validity, has_statements, has_changes, command, refusals } =
                     self.selections.get_or_insert_with(plan, || Recipe {
                         selection: select(plan, message.side(), self.needs),
                         validity: if needs.reads_leaders_of(plan) { Validity::of(plan) } else { None },
                         has_statements: statements::are_in(plan),
+                        has_changes: needs.findings && changes::are_in(plan),
                         command: command(&plan.name).filter(|_| self.needs.findings),
                         refusals: if needs.findings { Refusals::of(catalog, plan) } else { None },
                     });
@@ -315,8 +319,8 @@ impl<'p> ObservationReader<'p> {
                 if plan.has_records() && collector.observation.fault.is_some() {
                     collector.forget_invalid_topics();
                 }
-                if collector.observation.key == Some(ApiKey::SHARE_FETCH) && collector.observation.is_decoded {
-                    collector.observation.keep_acquired();
+                if collector.observation.key == Some(ApiKey::SHARE_FETCH) {
+                    collector.observation.keep_acquired(catalog, message);
                 }
                 if let Some(validity) = *validity {
                     collector.read_leaders(&mut self.leaders, validity);
@@ -329,6 +333,9 @@ impl<'p> ObservationReader<'p> {
                 }
                 if let Some(refusals) = refusals {
                     collector.observation.refusal = refused::read(refusals, message, collector.observation);
+                }
+                if *has_changes {
+                    collector.observation.changes = changes::read(catalog, message, collector.observation);
                 }
                 if let Some(kind) = *command {
                     let summarizer = self.summarizer.get_or_insert_with(|| Box::new(Summarizer::new(self.catalog)));

@@ -6,11 +6,13 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{
     ClusterKey, DecodeOptions, Fault, Interest, Member, Scope, Span, Value, Visitor, dissect, topic_name,
 };
-use kafkascope_protocol::protocol::{self, Catalog, Plan};
+use kafkascope_protocol::protocol::{Catalog, Plan};
 use kafkascope_traffic::conversation::Message;
 
 use super::EventType;
-use super::symbols::{TopicName, shown};
+use super::changes::WITHHELD;
+use super::item::{Item, ItemBuilder, MAX_VALUES};
+use super::symbols::{ResourceName, TopicName, shown};
 
 /// A statement, with the offset and time of its record if it is from the metadata log.
 pub(crate) type Logged = (Statement, Option<(i64, Time)>);
@@ -24,8 +26,8 @@ pub(crate) enum Statement {
     Alive(Vec<i64>),
     Voters(Vec<i64>),
     Partition(TopicName, PartitionChange),
-    /// With the kind of event, and what happened to the topic or the cluster.
-    Change(EventType, Option<TopicName>, String),
+    /// With the kind of event, and what happened to the resource or the cluster.
+    Change(EventType, Option<ResourceName>, String),
 }
 
 #[derive(Debug, Clone)]
@@ -99,8 +101,7 @@ pub(super) fn read<'p>(catalog: &'p Catalog, message: &Message<'_, 'p>, cluster:
         catalog,
         message,
         cluster,
-        open: Vec::new(),
-        values: 0,
+        builder: ItemBuilder::new(catalog),
         record: None,
         skips: false,
         has_fault: false,
@@ -110,52 +111,16 @@ pub(super) fn read<'p>(catalog: &'p Catalog, message: &Message<'_, 'p>, cluster:
     reader.found
 }
 
-/// Values of one message or record.
-const MAX_VALUES: usize = 1 << 19;
 const MAX_LISTENERS: usize = 16;
 /// No partition or quorum has more members.
 pub(super) const MAX_REPLICAS: usize = 32;
 
-#[derive(Debug)]
-enum Item<'p> {
-    Int(i64),
-    Text(Box<[u8]>),
-    Id([u8; 16]),
-    /// The fields of a struct, or the elements of an array.
-    List(Vec<(&'p str, Self)>),
-}
-
 impl Item<'_> {
-    fn children(&self) -> impl Iterator<Item = (&str, &Self)> {
-        (if let Self::List(children) = self { &children[..] } else { &[] }).iter().map(|(key, item)| (*key, item))
-    }
-
-    /// The first field with one of these keys, which are separated by `|`.
-    fn get(&self, keys: &str) -> Option<&Self> {
-        self.children().find(|(own, _)| keys.split('|').any(|key| key == *own)).map(|(_, item)| item)
-    }
-
-    fn each(&self, keys: &str) -> impl Iterator<Item = &Self> {
-        self.get(keys).into_iter().flat_map(Self::children).map(|(_, item)| item)
-    }
-
-    fn int(&self, keys: &str) -> Option<i64> {
-        if let Self::Int(value) = self.get(keys)? { Some(*value) } else { None }
-    }
-
-    fn text(&self, keys: &str) -> Option<&[u8]> {
-        if let Self::Text(text) = self.get(keys)? { Some(text) } else { None }
-    }
-
-    fn id(&self, keys: &str) -> Option<[u8; 16]> {
-        if let Self::Id(id) = self.get(keys)? { Some(*id) } else { None }
-    }
-
     fn nodes(&self, keys: &str) -> Option<Box<[i32]>> {
         let all = self
             .get(keys)?
             .children()
-            .filter_map(|(_, it)| if let Self::Int(id) = it { Some(*id as i32) } else { None });
+            .filter_map(|(_, it)| if let Self::Int(id, _) = it { Some(*id as i32) } else { None });
         Some(all.take(MAX_REPLICAS).collect())
     }
 
@@ -194,23 +159,14 @@ struct Reader<'r, 'm, 'p> {
     catalog: &'p Catalog,
     message: &'r Message<'m, 'p>,
     cluster: ClusterKey,
-    /// The contents of the open structs and arrays.
-    open: Vec<Vec<(&'p str, Item<'p>)>>,
-    values: usize,
+    builder: ItemBuilder<'p>,
     record: Option<(i64, Time)>,
     skips: bool,
     has_fault: bool,
     found: Vec<Logged>,
 }
 
-impl<'p> Reader<'_, '_, 'p> {
-    fn push(&mut self, member: Member<'p>, item: Item<'p>) {
-        self.values += 1;
-        if let Some(parent) = self.open.last_mut().filter(|_| self.values <= MAX_VALUES) {
-            parent.push((member.field().map_or("", protocol::Field::key), item));
-        }
-    }
-
+impl Reader<'_, '_, '_> {
     fn topic(&self, item: &Item<'_>, keys: &str) -> Option<TopicName> {
         let name = item.text(keys).filter(|name| topic_name(name).is_some());
         match (name, item.id("topicId")) {
@@ -222,7 +178,9 @@ impl<'p> Reader<'_, '_, 'p> {
 
     fn interpret(&self, name: &str, it: &Item<'_>) -> Option<Vec<Statement>> {
         let state = |state| Some(vec![Statement::State(it.int("brokerId|id")?, state)]);
-        let change = |kind, topic, text: &str| Some(vec![Statement::Change(kind, topic, text.to_owned())]);
+        let change = |kind, resource, text: &str| Some(vec![Statement::Change(kind, resource, text.to_owned())]);
+        let topic = |keys| self.topic(it, keys).map(ResourceName::Topic);
+        let resource = ResourceName::of(it, self.message, self.cluster);
         let nodes = |keys, is_controller| it.each(keys).filter_map(move |node| node.registration(is_controller));
         let ids = |list: &Item<'_>, keys| list.each(keys).filter_map(|it| it.int("id|voterId|replicaId")).collect();
         match name {
@@ -262,28 +220,36 @@ impl<'p> Reader<'_, '_, 'p> {
                 });
                 Some(partitions.collect())
             }
-            "TopicRecord" => change(EventType::TopicCreated, self.topic(it, "name"), "was created"),
-            "RemoveTopicRecord" => change(EventType::TopicDeleted, self.topic(it, ""), "was deleted"),
-            // Values may be secret.
+            "TopicRecord" => change(EventType::TopicCreated, topic("name"), "was created"),
+            "RemoveTopicRecord" => change(EventType::TopicDeleted, topic(""), "was deleted"),
             "ConfigRecord" => {
-                let (setting, topic) = (
-                    shown(it.text("name")?),
-                    self.topic(it, "resourceName").filter(|_| it.int("resourceType") == Some(2)),
-                );
-                let owner = it
-                    .text("resourceName")
-                    .filter(|name| topic.is_none() && !name.is_empty())
-                    .map(|name| format!(" for {}", shown(name)));
-                change(EventType::Config, topic, &format!("changed {setting}{}", owner.unwrap_or_default()))
+                let owner = it.text("resourceName").filter(|name| resource.is_none() && !name.is_empty());
+                let owner = owner.map(|name| format!(" for {}", shown(name))).unwrap_or_default();
+                let setting = shown(it.text("name")?);
+                let text = match it.get("value") {
+                    Some(Item::Text(value)) => format!("changed {setting}{owner} to {}", shown(value)),
+                    Some(_) => format!("changed {setting}{owner} to {WITHHELD}"),
+                    None => format!("deleted its setting {setting}{owner}"),
+                };
+                change(EventType::Config, resource, &text)
             }
-            "AccessControlEntryRecord" => change(
-                EventType::Acl,
-                None,
-                &format!("got an ACL for {} on {}", shown(it.text("principal")?), shown(it.text("resourceName")?)),
-            ),
+            "AccessControlEntryRecord" => {
+                let mut text = format!("got an ACL for {}", shown(it.text("principal")?));
+                if resource.is_none() {
+                    text.extend([" on ", &shown(it.text("resourceName")?)]);
+                }
+                change(EventType::Acl, resource, &text)
+            }
             "RemoveAccessControlEntryRecord" => change(EventType::Acl, None, "lost an ACL"),
             "ClientQuotaRecord" => {
-                change(EventType::Config, None, &format!("changed the quota {}", shown(it.text("key")?)))
+                let quota = shown(it.text("key")?);
+                let text = match it.get("value") {
+                    Some(Item::Float(value)) if it.int("remove") == Some(0) => {
+                        format!("changed the quota {quota} to {value}")
+                    }
+                    _ => format!("removed the quota {quota}"),
+                };
+                change(EventType::Config, None, &text)
             }
             "FeatureLevelRecord" => change(
                 EventType::Config,
@@ -307,10 +273,10 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
         match scope {
             Scope::Body(plan) if !are_in(plan) => {}
             Scope::Body(_) | Scope::Payload(..) => {
-                (self.open, self.values, self.has_fault) = (vec![Vec::new()], 0, false);
+                self.builder.start();
+                self.has_fault = false;
             }
-            Scope::Struct(..) | Scope::Array(_, _, Some(_)) if !self.open.is_empty() => self.open.push(Vec::new()),
-            _ => {}
+            _ => self.builder.enter(scope),
         }
     }
 
@@ -321,26 +287,16 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
     fn leave(&mut self, scope: Scope<'p>, _: u32) {
         self.skips = false;
         match scope {
-            Scope::Body(plan) | Scope::Payload(_, plan) if let Some(fields) = self.open.pop() => {
-                let statements = self.interpret(&plan.name, &Item::List(fields)).filter(|_| !self.has_fault);
+            Scope::Body(plan) | Scope::Payload(_, plan) if let Some(item) = self.builder.finish() => {
+                let statements = self.interpret(&plan.name, &item).filter(|_| !self.has_fault);
                 self.found.extend(statements.into_iter().flatten().map(|statement| (statement, self.record)));
             }
-            Scope::Struct(member, _) | Scope::Array(member, _, Some(_)) if let Some(children) = self.open.pop() => {
-                self.push(member, Item::List(children));
-            }
-            _ => {}
+            _ => self.builder.leave(scope),
         }
     }
 
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
-        let item = match value {
-            Value::Int(value) => Item::Int(value),
-            Value::Uint(value) => Item::Int(value.cast_signed()),
-            Value::Uuid(id) => Item::Id(id),
-            Value::String(Some(text)) => Item::Text(text.into()),
-            _ => return,
-        };
-        self.push(member, item);
+        self.builder.value(member, value);
     }
 
     fn record(&mut self, offset: i64, timestamp: i64) {

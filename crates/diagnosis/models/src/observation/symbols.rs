@@ -12,8 +12,11 @@ use kafkascope_base::text::display_text;
 use kafkascope_protocol::dissect::{
     ClusterKey, Inference, Inferences, Lifetime, Topic, TopicId, TopicNames, topic_name, uuid_of, uuid_text,
 };
+use kafkascope_protocol::protocol::Meaning;
 use kafkascope_query::filter::{literal, pattern_of};
 use kafkascope_traffic::conversation::Message;
+
+use super::item::Item;
 
 /// A name: a topic, a group, a client id. Equal names have the same number, unless they are of different topics,
 /// or of groups or transactional ids in different clusters. So any table that has them as keys keeps clusters apart.
@@ -49,6 +52,53 @@ impl Hash for Instance {
 impl Instance {
     pub fn client(self) -> Client {
         self.id.map_or(Client::Address(self.host), Client::Id)
+    }
+}
+
+/// What an administrator can change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum Resource {
+    Topic(Symbol),
+    Group(Symbol),
+    Transaction(Symbol),
+}
+
+impl Resource {
+    pub fn name(self) -> Symbol {
+        let (Self::Topic(name) | Self::Group(name) | Self::Transaction(name)) = self;
+        name
+    }
+
+    pub fn topic(self) -> Option<Symbol> {
+        if let Self::Topic(topic) = self { Some(topic) } else { None }
+    }
+
+    pub fn group(self) -> Option<Symbol> {
+        if let Self::Group(group) = self { Some(group) } else { None }
+    }
+
+    pub fn transaction(self) -> Option<Symbol> {
+        if let Self::Transaction(id) = self { Some(id) } else { None }
+    }
+}
+
+/// A [`Resource`] that has no symbol yet.
+#[derive(Debug, Clone)]
+pub(crate) enum ResourceName {
+    Topic(TopicName),
+    Group(Box<[u8]>),
+    Transaction(Box<[u8]>),
+}
+
+impl ResourceName {
+    /// The resource of a setting or an ACL.
+    pub(super) fn of(item: &Item<'_>, message: &Message<'_, '_>, cluster: ClusterKey) -> Option<Self> {
+        match item.resource()? {
+            (Meaning::Topic, name) => Some(Self::Topic(TopicName::named(message, cluster, name))),
+            (Meaning::Group, name) => Some(Self::Group(name.into())),
+            (Meaning::Transaction, name) => Some(Self::Transaction(name.into())),
+            _ => None,
+        }
     }
 }
 
@@ -153,6 +203,15 @@ impl Symbols {
 
     pub(crate) fn add_topic(&mut self, topic: &TopicName) -> Symbol {
         self.add(Some(&topic.name), topic.tag)
+    }
+
+    pub(crate) fn add_resource(&mut self, resource: &ResourceName, cluster: ClusterKey) -> Resource {
+        let tag = Tag { cluster, generation: 0 }.pack();
+        match resource {
+            ResourceName::Topic(topic) => Resource::Topic(self.add_topic(topic)),
+            ResourceName::Group(group) => Resource::Group(self.add(Some(group), tag)),
+            ResourceName::Transaction(id) => Resource::Transaction(self.add(Some(id), tag)),
+        }
     }
 
     /// Adds a name from another table.

@@ -10,6 +10,7 @@ mod folding;
 mod groups;
 mod network;
 mod partitions;
+mod selection;
 mod timeline;
 
 use kafkascope_protocol::protocol::Catalog;
@@ -17,7 +18,7 @@ use kafkascope_query::filter::Filter;
 
 use self::draft::Draft;
 pub use self::event::{Evidence, StoryEvent};
-pub use self::folding::{Folded, fold};
+pub use self::folding::{Folded, fold, without_echoes};
 use crate::observation::EventType;
 use crate::scene::{Connectivity, Description};
 
@@ -35,10 +36,14 @@ pub fn story(
     errors::add_events(&mut draft, catalog);
     partitions::add_events(&mut draft, description);
     cluster::add_events(&mut draft);
-    timeline::add_events(&mut draft, catalog, filter);
+    timeline::add_events(&mut draft, catalog);
 
     let mut events = draft.events;
+    let names = &description.models.names;
     for event in &mut events {
+        if let Some(by_names) = filter.and_then(|filter| selection::is_selected(event, filter, names)) {
+            event.is_selected = by_names;
+        }
         if event.is_notable && is_part_of_restart(event, connectivity) {
             event.is_notable = false;
         }

@@ -6,6 +6,7 @@
 pub(super) mod accounts;
 mod attribution;
 mod count;
+mod fetch_groups;
 mod fetches;
 mod gaps;
 mod readers;

@@ -65,6 +65,10 @@ impl FieldColumns {
         self.columns.iter().filter_map(|(_, at)| Some(&self.grouping.dimensions.get(*at)?.field))
     }
 
+    pub fn shows_groups(&self) -> bool {
+        self.grouping.shows_groups()
+    }
+
     /// Selects dimensions, as bits.
     fn bits(&self, is_selected: impl Fn(&Dimension) -> bool) -> u64 {
         self.grouping.dimensions.iter().rev().fold(0, |bits, dimension| bits << 1 | u64::from(is_selected(dimension)))

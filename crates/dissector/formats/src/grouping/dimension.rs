@@ -101,6 +101,9 @@ impl Grouping {
             measures.extend(Measure::RECORDS);
         }
         measures.extend(Measure::LATENCIES);
+        if interval.is_some() {
+            measures.extend(Measure::BY_ROLE);
+        }
         Ok(Self { measures, ..Self::of(dimensions, catalog) })
     }
 
@@ -114,6 +117,11 @@ impl Grouping {
                 .iter()
                 .any(|dimension| dimension.origin == Origin::Row || dimension.field.is_in_contents(catalog));
         Self { dimensions, measures: Vec::new(), level, sort: None, targets, reads_records, lists: false }
+    }
+
+    /// The length of its intervals in nanoseconds, if it is a time series.
+    pub(super) fn interval(&self) -> Option<i64> {
+        if let Origin::Interval(length) = self.dimensions.first()?.origin { Some(length) } else { None }
     }
 
     pub fn counts_records(&self) -> bool {
@@ -137,6 +145,11 @@ impl Grouping {
         self.dimensions.iter().map(|dimension| &dimension.field)
     }
 
+    /// Whether it needs the groups of fetches, which the models have to infer.
+    pub fn shows_groups(&self) -> bool {
+        self.has(|dimension| dimension.field == Field::Group)
+    }
+
     /// What its rows consist of.
     pub fn unit(&self) -> &'static str {
         if self.counts_records() { "records" } else { "messages" }
@@ -153,7 +166,8 @@ impl Grouping {
     /// to read, so they are only added when one of them is asked for.
     pub fn sort_by(&mut self, name: &str) -> Result<usize, Vec<Heading>> {
         if Heading::position(&self.columns(), name).is_none() && !self.measures.contains(&Measure::Largest) {
-            let before_latencies = self.measures.len().saturating_sub(Measure::LATENCIES.len());
+            let before_latencies =
+                self.measures.iter().take_while(|measure| !Measure::LATENCIES.contains(measure)).count();
             self.measures.splice(before_latencies..before_latencies, Measure::RECORDS);
             self.reads_records = true;
         }

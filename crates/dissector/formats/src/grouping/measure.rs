@@ -3,6 +3,7 @@
 use kafkascope_base::spread::Spread;
 use kafkascope_document::{Cell, Heading};
 use kafkascope_query::filter::record::RecordHead;
+use kafkascope_query::history::Role;
 
 #[derive(Debug, Default)]
 pub(super) struct Totals {
@@ -10,7 +11,10 @@ pub(super) struct Totals {
     pub(super) errors: u64,
     pub(super) bytes_in: u64,
     pub(super) bytes_out: u64,
-    pub(super) records: u64,
+    records: u64,
+    produced: u64,
+    fetched: u64,
+    replicated: u64,
     /// A request log has left out records, so their number and the bytes are unknown.
     pub(super) lacks_records: bool,
     pub(super) latencies: Spread,
@@ -22,13 +26,26 @@ pub(super) struct Totals {
 }
 
 impl Totals {
+    #[inline]
+    pub(super) fn add_records(&mut self, role: Role, count: u64) {
+        let of_role = match role {
+            Role::Produced => &mut self.produced,
+            Role::Fetched => &mut self.fetched,
+            Role::Replicated | Role::Snapshot => &mut self.replicated,
+        };
+        *of_role = of_role.saturating_add(count);
+        self.records = self.records.saturating_add(count);
+    }
+
     /// Adds the totals of other messages. Rows with a topic count no connections.
     pub(super) fn absorb(&mut self, other: &Self) {
         self.messages += other.messages;
         self.errors += other.errors;
         self.bytes_in += other.bytes_in;
         self.bytes_out += other.bytes_out;
-        self.records = self.records.saturating_add(other.records);
+        self.add_records(Role::Produced, other.produced);
+        self.add_records(Role::Fetched, other.fetched);
+        self.add_records(Role::Replicated, other.replicated);
         self.lacks_records |= other.lacks_records;
         self.latencies.absorb(&other.latencies);
         self.delays.absorb(&other.delays);
@@ -86,6 +103,9 @@ pub(super) enum Measure {
     BytesOut,
     Bytes,
     Records,
+    Produced,
+    Fetched,
+    Replicated,
     /// A percentile.
     Delay(u8),
     /// A percentile.
@@ -105,9 +125,11 @@ impl Measure {
     };
     pub(super) const CONNECTIONS: [Self; 2] = [Self::Connections, Self::Open];
     pub(super) const RECORDS: [Self; 4] = [Self::Largest, Self::MinAge, Self::MeanAge, Self::MaxAge];
-    /// These are the last ones, because programs may read the others by their positions.
+    /// These follow the ones above, because programs may read those by their positions.
     pub(super) const LATENCIES: [Self; 4] =
         [Self::Latency(50), Self::Latency(95), Self::Latency(99), Self::Latency(100)];
+    /// Only time series have these.
+    pub(super) const BY_ROLE: [Self; 3] = [Self::Produced, Self::Fetched, Self::Replicated];
 
     pub(super) fn column(self) -> Heading {
         let (key, title, priority) = match self {
@@ -117,6 +139,9 @@ impl Measure {
             Self::BytesOut => ("bytes_out", "Bytes out", 3),
             Self::Bytes => ("bytes", "Bytes", 14),
             Self::Records => ("records", "Records", 1),
+            Self::Produced => ("records_produced", "Records in", 1),
+            Self::Fetched => ("records_fetched", "Records out", 1),
+            Self::Replicated => ("records_replicated", "Replicated", 9),
             Self::Delay(50) => ("p50_ms", "Delay p50", 5),
             Self::Delay(95) => ("p95_ms", "Delay p95", 12),
             Self::Delay(99) => ("p99_ms", "Delay p99", 7),
@@ -144,6 +169,9 @@ impl Measure {
             Self::BytesOut => totals.bytes_out,
             Self::Bytes => totals.bytes_in + totals.bytes_out,
             Self::Records => totals.records,
+            Self::Produced => totals.produced,
+            Self::Fetched => totals.fetched,
+            Self::Replicated => totals.replicated,
             Self::Connections => totals.connections.into(),
             Self::Open => totals.open.into(),
             _ => return None,
@@ -153,6 +181,7 @@ impl Measure {
     pub(super) fn cell(self, totals: &Totals) -> Cell {
         let cell = match self {
             Self::BytesIn | Self::BytesOut | Self::Bytes | Self::Records if totals.lacks_records => None,
+            Self::Produced | Self::Fetched | Self::Replicated if totals.lacks_records => None,
             Self::BytesIn | Self::BytesOut | Self::Bytes => self.sum(totals).map(Cell::Size),
             Self::Delay(percent) => totals.delays.percentile(percent).map(Cell::Duration),
             Self::Latency(percent) => totals.latencies.percentile(percent).map(Cell::Duration),

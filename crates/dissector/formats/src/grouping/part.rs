@@ -3,6 +3,7 @@
 use kafkascope_base::time::Time;
 use kafkascope_pipeline::Part;
 use kafkascope_query::exchange::Link;
+use kafkascope_query::history::Role;
 use kafkascope_traffic::conversation::Unanswered;
 
 #[derive(Debug, Default)]
@@ -40,6 +41,8 @@ pub(super) struct Head {
     pub(super) latency: Option<i64>,
     pub(super) delay: Option<i64>,
     pub(super) is_request: bool,
+    /// Why its records were sent.
+    pub(super) role: Role,
     /// A request log has left out its records.
     pub(super) lacks_records: bool,
 }

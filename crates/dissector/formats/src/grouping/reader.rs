@@ -16,14 +16,16 @@ use kafkascope_protocol::dissect::{
 };
 use kafkascope_protocol::protocol::{self, Plan, Side};
 use kafkascope_protocol::repair::Repairer;
+use kafkascope_protocol::select::ResourceReader;
 use kafkascope_query::exchange::LinkReader;
+use kafkascope_query::fetch_groups::PartitionGroups;
 use kafkascope_query::filter::datum::{Receiver, Target};
 use kafkascope_query::filter::{Cursor, Field};
+use kafkascope_query::history::Role;
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Event, Message};
 
-use self::fields::CoordinatorLookup;
 pub(super) use self::listing::list;
-use self::records::{OpenBatch, Selected};
+use self::records::{Counted, OpenBatch, Selected};
 use self::rows::RowValues;
 use super::dimension::{Dimension, Grouping, Level, Origin};
 use super::key::Atom;
@@ -70,6 +72,7 @@ impl<'g, 'p> GroupingRenderer<'g, 'p> {
             latency: message.latency().filter(|latency| *latency >= 0),
             delay: message.request.and_then(|request| request.delay()).filter(|delay| *delay >= 0),
             is_request,
+            role: Role::of(message),
             lacks_records: message.lacks_records(),
         };
         part.push(Item::Message(head), []);
@@ -183,7 +186,10 @@ struct Reader<'r, 'p> {
     partition: Option<OpenPartition>,
     /// The name of the client library, until its version follows.
     software: Vec<u8>,
-    lookup: CoordinatorLookup,
+    resources: ResourceReader,
+    /// Set if the partitions of a fetch differ in their groups.
+    partition_groups: Option<PartitionGroups<'r>>,
+    counted: Counted,
     batch: Option<OpenBatch>,
     record: Option<Record>,
     /// The dimension with the name of the record's current header.
@@ -233,7 +239,9 @@ impl<'r, 'p> Reader<'r, 'p> {
             topic: None,
             partition: None,
             software: Vec::new(),
-            lookup: CoordinatorLookup::default(),
+            resources: ResourceReader::default(),
+            partition_groups: None,
+            counted: if has_records { Counted::of(message, grouping, &rows.filter) } else { Counted::All },
             batch: None,
             record: None,
             header: None,
@@ -247,6 +255,12 @@ impl<'r, 'p> Reader<'r, 'p> {
     /// Reads the envelope and the body. If a mistake has shifted values, it starts over and stops before them.
     fn read_trusted(mut self, repairer: &mut Repairer, read_envelope: impl Fn(&mut Self)) -> Self {
         let message = self.message;
+        let read_envelope = |reader: &mut Self| {
+            read_envelope(reader);
+            if reader.grouping.shows_groups() {
+                reader.start_fetch();
+            }
+        };
         read_envelope(&mut self);
         dissect::<dyn Visitor>(&message.layout, message.frame, &mut self);
         if !self.faults.faulty || self.has_drained {
@@ -319,8 +333,6 @@ impl<'r, 'p> Reader<'r, 'p> {
     }
 
     fn finish(&mut self) {
-        let key = std::mem::take(&mut self.lookup.key);
-        self.coordinator_key(&key);
         self.set(&Field::Fault, Atom::Flag(self.faults.faulty));
         if self.message.has_error_token() {
             self.nest.change(|node| node.load.has_error = true);
@@ -385,13 +397,13 @@ impl<'p> Visitor<'p> for Reader<'_, 'p> {
         self.interest
     }
 
-    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
         match (member, value) {
             _ if self.is_skipping() => {}
             (_, Value::Records(records)) => {
                 for (_, batch) in BatchInfo::batches(records.unwrap_or_default()) {
                     self.nest.enter();
-                    self.count_batch(batch);
+                    self.count_batch(span.start, batch);
                     self.leave_node();
                 }
             }

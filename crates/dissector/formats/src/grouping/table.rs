@@ -4,6 +4,8 @@
 //! before, so it ranks as if it had been the largest of those. This is Lossy Counting (Manku and Motwani, 2002): a
 //! frequent value is never missed, wherever in the capture it is.
 
+mod series;
+
 use std::cmp::Ordering;
 
 use foldhash::fast::RandomState;
@@ -16,7 +18,7 @@ use kafkascope_protocol::dissect::{ClusterKey, TopicNames};
 use kafkascope_query::filter::Field;
 
 use super::Subject;
-use super::dimension::{Grouping, Level, Origin};
+use super::dimension::{Grouping, Level};
 use super::inheritance::Giver;
 use super::key::{self, Atom, NULL};
 use super::measure::{Measure, Totals};
@@ -51,6 +53,7 @@ pub(super) struct Table<'g> {
     has_uncounted_connections: bool,
     /// Topics with one name in several clusters don't share a row.
     pub(super) separates_clusters: bool,
+    pub(super) lacks_empty_intervals: bool,
     buffer: Vec<u8>,
 }
 
@@ -91,6 +94,7 @@ impl<'g> Table<'g> {
             open: grouping.measures.contains(&Measure::Open).then(Recent::default),
             has_uncounted_connections: false,
             separates_clusters: false,
+            lacks_empty_intervals: false,
             buffer: Vec::new(),
         }
     }
@@ -181,12 +185,12 @@ impl<'g> Table<'g> {
             last.has_error = true;
             totals.errors += 1;
         }
-        totals.records = totals.records.saturating_add(load.records.into());
+        totals.add_records(message.role, load.records.into());
         if let Some(record) = load.record
             && record.number != last.record
         {
             last.record = record.number;
-            totals.records += 1;
+            totals.add_records(message.role, 1);
             totals.largest = totals.largest.max(Some(record.size));
             if let Some(age) = record.age {
                 totals.ages.add(age);
@@ -318,7 +322,7 @@ impl<'g> Table<'g> {
         let mut ranks: Vec<(Cell, usize)> = self.rows.iter().map(|(key, row)| self.rank(key, row)).zip(0..).collect();
         ranks.sort_unstable_by(largest_first);
         let mut positions: Vec<usize> = ranks.into_iter().map(|(_, position)| position).collect();
-        if self.grouping.sort.is_none() && self.grouping.has(|it| matches!(it.origin, Origin::Interval(_))) {
+        if self.grouping.sort.is_none() && self.grouping.interval().is_some() {
             let first_value = |position| self.rows.get_index(position).and_then(|(key, _)| key::values(key).next());
             let time = |position| first_value(position).map_or(Cell::Null, key::cell);
             positions.sort_by(|one, other| time(*one).order(&time(*other)));
@@ -339,7 +343,10 @@ impl<'g> Table<'g> {
             columns.add_with_heading(heading, move |(key, _)| key::values(key).nth(position).map(key::cell).into());
         }
         columns.start_counting(Counted::Selected);
-        for measure in &self.grouping.measures {
+        // Programs may read the older columns by their positions.
+        let (at_end, measures): (Vec<&Measure>, Vec<_>) =
+            self.grouping.measures.iter().partition(|measure| is_for_programs && Measure::BY_ROLE.contains(measure));
+        for measure in measures {
             columns.add_with_heading(measure.column(), |(_, row)| measure.cell(&row.totals));
         }
         if self.dropped.is_some() {
@@ -353,6 +360,10 @@ impl<'g> Table<'g> {
         }
         if self.rows.values().any(|row| row.has_inferred_topic) {
             columns.add("topic_inferred", "Topic name inferred", |(_, row)| row.has_inferred_topic);
+        }
+        columns.start_counting(Counted::Selected);
+        for measure in at_end {
+            columns.add_with_heading(measure.column(), |(_, row)| measure.cell(&row.totals));
         }
         columns
     }

@@ -80,6 +80,13 @@ impl TableLayout {
         Ok(())
     }
 
+    /// Whether it has a column with the field `group`.
+    pub fn shows_groups(&self) -> bool {
+        let is_group = |name: &str| find_field(name).is_some_and(|info| info.field == Field::Group);
+        self.fields.as_ref().is_some_and(FieldColumns::shows_groups)
+            || self.columns.iter().any(|column| matches!(column.source, Source::Row(_)) && is_group(&column.name))
+    }
+
     /// Names and types of all columns.
     pub(crate) fn headings(&self) -> impl Iterator<Item = (&str, ColumnType)> + Clone {
         self.columns.iter().map(|column| (column.name.as_str(), column.ty))
@@ -185,7 +192,7 @@ impl TableLayout {
 
     /// Whether a cell can have several values of a field.
     fn is_repeated(&self, field: &Field, catalog: &Catalog) -> bool {
-        // A message with records names one group or transaction at most.
+        // A message with records names one transaction at most.
         let is_single = self.table.has_records() && field.extent() == Extent::Entity;
         field.is_repeated(catalog) && !is_single
     }

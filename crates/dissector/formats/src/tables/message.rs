@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use indexmap::IndexSet;
 use kafkascope_protocol::dissect::{Member, Span, TopicNames, Value};
-use kafkascope_protocol::protocol::{Catalog, Meaning};
-use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection};
+use kafkascope_protocol::protocol::{Catalog, Field, Meaning};
+use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ResourceReader, ScopeId, Selection};
 use kafkascope_query::filter::{Topic, topic_in};
 use kafkascope_query::names::TOKEN_REFUSAL;
 use kafkascope_query::records::topic_name;
@@ -24,7 +24,7 @@ pub(crate) struct References {
 #[derive(Debug)]
 pub(super) struct ReferenceReader<'p> {
     catalog: &'p Catalog,
-    selections: PlanMap<'p, Selection<'p, Meaning>>,
+    selections: PlanMap<'p, Selection<'p, &'p Field>>,
     found: Found,
     references: References,
 }
@@ -33,6 +33,7 @@ pub(super) struct ReferenceReader<'p> {
 struct Found {
     topics: IndexSet<Arc<str>, foldhash::fast::RandomState>,
     error: Option<Arc<str>>,
+    resources: ResourceReader,
 }
 
 impl<'p> ReferenceReader<'p> {
@@ -57,8 +58,9 @@ impl<'p> ReferenceReader<'p> {
         let selection = self.selections.get_or_insert_with(plan, || {
             let mut selection = Selection::new(plan);
             FieldPath::for_each(plan, |path, field, _| {
-                if let Some(meaning @ (Meaning::Topic | Meaning::TopicId | Meaning::ErrorCode)) = field.meaning {
-                    selection.select(ScopeId::TOP, path, meaning);
+                let is_wanted = matches!(field.meaning, Some(Meaning::Topic | Meaning::TopicId | Meaning::ErrorCode));
+                if is_wanted || field.resource.is_some() {
+                    selection.select(ScopeId::TOP, path, field);
                 }
             });
             selection
@@ -73,17 +75,22 @@ struct Consumer<'m, 'p> {
     found: &'m mut Found,
 }
 
-impl<'p> FieldConsumer<'p, Meaning> for Consumer<'_, 'p> {
-    fn field(&mut self, target: &Meaning, member: Member<'p>, value: FieldValue<'_>, _: Span) {
+impl<'p> FieldConsumer<'p, &'p Field> for Consumer<'_, 'p> {
+    fn field(&mut self, field: &&'p Field, member: Member<'p>, value: FieldValue<'_>, _: Span) {
         let FieldValue::Value(value) = value else { return };
-        match (target, value) {
-            (Meaning::Topic | Meaning::TopicId, _) if let Some(topic) = topic_in(value) => {
+        if let Some(resource) = self.found.resources.read(field, value)
+            && resource.meaning == Some(Meaning::Topic)
+        {
+            self.found.topics.insert(String::from_utf8_lossy(resource.name).into());
+        }
+        match (field.meaning, value) {
+            (Some(Meaning::Topic | Meaning::TopicId), _) if let Some(topic) = topic_in(value) => {
                 self.found.topics.insert(match topic {
                     Topic::Name(name) => String::from_utf8_lossy(name).into(),
                     Topic::Id(id) => topic_name(self.topics, id),
                 });
             }
-            (Meaning::ErrorCode, Value::Int(code)) if code != 0 && self.found.error.is_none() => {
+            (Some(Meaning::ErrorCode), Value::Int(code)) if code != 0 && self.found.error.is_none() => {
                 let names = member.enumeration().and_then(|id| self.catalog.enumerations().get(id));
                 let name = names.and_then(|names| names.code(code)).map(|known| known.name.as_str().into());
                 self.found.error = Some(name.unwrap_or_else(|| code.to_string().into()));

@@ -35,7 +35,8 @@ const BATCHES: &str = "source message connection time type topic partition base_
 
 const RECORDS: &str = "source message connection time type topic partition offset timestamp producer_id codec key value \
     key_bytes value_bytes headers faults control aborted action client_id error resends end_to_end_ms key_decoded \
-    value_decoded key_schema value_schema key_note value_note key_readable value_readable forwarded tombstone topic_id";
+    value_decoded key_schema value_schema key_note value_note key_readable value_readable forwarded tombstone topic_id \
+    acquired";
 
 /// A message has hundreds of these rows, so they repeat as little of it as possible.
 const FIELDS: &str = "message api path type buffer offset length hex value label";

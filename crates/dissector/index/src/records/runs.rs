@@ -32,7 +32,7 @@ struct RowCounts {
 }
 
 const RUNS_PER_PAGE: usize = 64;
-const ROLES: [Role; 3] = [Role::Produced, Role::Fetched, Role::Replicated];
+const ROLES: [Role; 4] = [Role::Produced, Role::Fetched, Role::Replicated, Role::Snapshot];
 
 impl RowCounts {
     fn get(self, has_replication: bool) -> u64 {
@@ -56,7 +56,7 @@ impl Runs {
         self.count += 1;
         let records = run.positions.len() as u64;
         self.rows.all += records;
-        if run.history.role == Role::Replicated {
+        if run.history.role.is_replication() {
             self.rows.replicated += records;
         }
     }
@@ -94,7 +94,7 @@ impl Page {
         let mut bytes = self.bytes.as_slice();
         let mut next_row = self.rows_before.get(has_replication);
         let runs = std::iter::from_fn(move || read_run(&mut bytes));
-        runs.filter(move |run| has_replication || run.history.role != Role::Replicated).map(move |run| {
+        runs.filter(move |run| has_replication || !run.history.role.is_replication()).map(move |run| {
             let row = next_row;
             next_row += run.positions.len() as u64;
             (row, run)
@@ -148,7 +148,7 @@ fn read_run(bytes: &mut &[u8]) -> Option<Run> {
         is_aborted: is_aborted.map(|flag| flag == 1),
     };
     let batches = if has_own_history { vec![own] } else { Vec::new() };
-    Some(Run { message, batch, positions, history: Arc::new(History { role, resends, batches }) })
+    Some(Run { message, batch, positions, history: Arc::new(History { role, resends, batches, share_group: None }) })
 }
 
 fn read_number(bytes: &mut &[u8]) -> Option<u64> {

@@ -119,12 +119,9 @@ fn fold<'a>(events: &[&'a StoryEvent], limit: usize) -> Vec<Fold<'a>> {
 }
 
 fn line(facts: &Facts<'_>, &Fold { first, count }: &Fold<'_>, owner: Option<Client>) -> String {
-    let actor = match first.subject.client {
-        Some(client) if Some(client) == owner => None,
-        Some(client) => Some(client),
-        None => first.subject.host.map(Client::Address),
-    };
-    let who = actor.map(|client| facts.names.quoted_client(client) + " ").unwrap_or_default();
+    let is_own = owner.is_some() && first.subject.client == owner;
+    let actor = if is_own { None } else { first.actor(facts.names) };
+    let who = actor.map(|actor| actor + " ").unwrap_or_default();
     let later = if count > 1 { "; similar events follow" } else { "" };
     format!("at {} ({}), {who}{}{later}", facts.clock.at(first.time), first.evidence, first.summary(facts.names))
 }

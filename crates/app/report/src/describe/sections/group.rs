@@ -26,10 +26,12 @@ struct Activity<'a> {
 pub(in crate::describe) fn sections(facts: &Facts<'_>, is_wanted: impl Fn(Subject) -> bool) -> Vec<Section> {
     let chosen = chosen(facts.selection);
     let mut groups = activities(facts);
-    groups.retain(|name, _| {
-        chosen.contains(name) && facts.selection.has_group([*name]) && is_wanted(Subject::ALL.group(*name))
-    });
-    groups.iter().filter_map(|(name, activity)| section(facts, *name, activity)).collect()
+    groups.retain(|name, _| chosen.contains(name) && facts.selection.has_group([*name]));
+    for group in facts.selection.changed_groups() {
+        groups.entry(group).or_default();
+    }
+    groups.retain(|name, _| is_wanted(Subject::ALL.group(*name)));
+    groups.iter().map(|(name, activity)| section(facts, *name, activity)).collect()
 }
 
 /// The groups of the chosen clients, and those that read the chosen partitions.
@@ -60,7 +62,7 @@ fn activities<'a>(facts: &Facts<'a>) -> Ordered<Symbol, Activity<'a>> {
     groups
 }
 
-fn section(facts: &Facts<'_>, name: Symbol, activity: &Activity<'_>) -> Option<Section> {
+fn section(facts: &Facts<'_>, name: Symbol, activity: &Activity<'_>) -> Section {
     let names = facts.names;
     let subject = Subject::ALL.group(name);
     let client_text = |client: &Instance| {
@@ -76,13 +78,13 @@ fn section(facts: &Facts<'_>, name: Symbol, activity: &Activity<'_>) -> Option<S
     let topics = activity.topics.iter().map(|(topic, reading)| reading.line(facts, &names.topic_label(*topic)));
 
     let mut section = facts.section(format!("group {}", names.text(name)), subject);
-    section.add("state", state(facts, facts.models.groups.get(name)?));
+    section.add_all("state", facts.models.groups.get(name).map(|group| state(facts, group)));
     section.add("members", clients_with(Admission::Member));
     section.add("refused", clients_with(Admission::Refused));
     section.add("others", clients_with(Admission::Unknown));
     section.add_all("reads", first_lines(facts, topics));
     section.add_all("events", events::of_subject(facts, subject, subject.cluster(names)));
-    Some(section)
+    section
 }
 
 fn state(facts: &Facts<'_>, group: &Group) -> String {

@@ -27,7 +27,11 @@ pub(in crate::describe) fn sections(facts: &Facts<'_>, is_wanted: impl Fn(Subjec
         topics.entry(topic).or_default().insert(place, account);
     }
     let chosen: OrderedSet<Symbol> = facts.selection.partitions().map(|((topic, _), _)| topic).collect();
-    topics.retain(|topic, _| chosen.contains(topic) && is_wanted(Subject::ALL.topic(*topic)));
+    topics.retain(|topic, _| chosen.contains(topic));
+    for topic in facts.selection.changed_topics() {
+        topics.entry(facts.names.united(topic)).or_default();
+    }
+    topics.retain(|topic, _| is_wanted(Subject::ALL.topic(*topic)));
     topics.iter().map(|(topic, accounts)| section(facts, *topic, accounts)).collect()
 }
 

@@ -5,13 +5,12 @@ use std::collections::BTreeMap;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_document::{Cell, Columns, Counted, Table};
+use kafkascope_formats::grouping::MAX_INTERVALS;
 use kafkascope_models::stats::Interval;
 
 use crate::stats::entry::Entry;
 use crate::stats::source::Source;
 
-/// Intervals without messages are listed as well, unless the series would get longer than this.
-const MAX_INTERVALS: i64 = 1 << 16;
 const BARS: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
 pub(in crate::stats) fn table(source: &Source<'_, '_>, length: Duration) -> Table {
@@ -34,15 +33,23 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>, length: Duration) -> Tabl
 fn series(source: &Source<'_, '_>) -> BTreeMap<i64, Interval> {
     let counted = source.statistics.intervals.rows.rows();
     let mut series: BTreeMap<i64, Interval> = counted.map(|(number, interval)| (*number, *interval)).collect();
-    if let Some(&first) = series.keys().next()
-        && let Some(&last) = series.keys().next_back()
-        && last.saturating_sub(first) < MAX_INTERVALS
-    {
+    if let Some((first, last)) = span(source).filter(|_| !lacks_empty_intervals(source)) {
         for number in first..=last {
             series.entry(number).or_default();
         }
     }
     series
+}
+
+/// The first and the last interval with messages.
+fn span(source: &Source<'_, '_>) -> Option<(i64, i64)> {
+    let numbers = || source.statistics.intervals.rows.rows().map(|(number, _)| *number);
+    numbers().min().zip(numbers().max())
+}
+
+/// Whether the series would be too long with the intervals that have no messages.
+pub(in crate::stats) fn lacks_empty_intervals(source: &Source<'_, '_>) -> bool {
+    span(source).is_some_and(|(first, last)| last.abs_diff(first) >= MAX_INTERVALS)
 }
 
 /// Draws the number of messages per interval. If the line would be too wide, neighboring intervals are added up.

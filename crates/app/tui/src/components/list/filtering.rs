@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 use kafkascope_base::units::counted;
 use kafkascope_base::user_info::user_info;
 use kafkascope_index::MessageBuffer;
-use kafkascope_protocol::dissect::Inferences;
+use kafkascope_protocol::dissect::{FetchGroups, Inferences};
 use kafkascope_query::filter::{ConditionSet, Filter};
-use kafkascope_report::inferred_topics;
+use kafkascope_report::inference;
 
 use super::{CursorRule, List};
 use crate::components::context::Context;
@@ -28,9 +28,12 @@ use crate::panes::help::{self, Help};
 pub(super) struct TopicNames {
     version: u64,
     inferences: Option<Inferences>,
+    fetch_groups: Option<FetchGroups>,
     /// The number of messages when the filter was last started again to infer names, and the earliest time for the next try.
     inference_tried_with: u64,
     next_inference: Option<Instant>,
+    /// The earliest time at which a stream's groups are inferred again for a column.
+    next_groups: Option<Instant>,
     /// Newer ones aren't applied before this.
     not_before: Option<Instant>,
     /// Number of conflicts with `--topics` that have been reported.
@@ -176,9 +179,11 @@ impl List {
     /// Refreshes rows, the tree, the filter and pages if topics have new names.
     pub(crate) fn apply_topic_names(&mut self, context: &Context, input: &InputProgress) -> Requests {
         let mut requests = Requests::none();
+        self.find_groups_for_column(context, input);
         let topics = context.index.topics();
+        let has_new_groups = topics.fetch_groups() != self.topic_names.fetch_groups.as_ref();
         let has_new_inferences = topics.inferences() != self.topic_names.inferences.as_ref();
-        let has_new_names = topics.version() != self.topic_names.version || has_new_inferences;
+        let has_new_names = topics.version() != self.topic_names.version || has_new_inferences || has_new_groups;
         let is_inference_due = self.is_inference_due(context, input);
         if !has_new_names && !is_inference_due || input.is_paused() {
             return requests;
@@ -186,7 +191,7 @@ impl List {
         if !input.has_ended() && self.topic_names.not_before.is_some_and(|time| !context.clock.has_reached(time)) {
             return requests;
         }
-        let pause = PAUSE + PAUSE_PER_MESSAGE.saturating_mul(self.messages().kept().try_into().unwrap_or(u32::MAX));
+        let pause = self.pause_between_names();
         let contradictions = topics.contradictions().len();
         if contradictions > self.topic_names.contradictions {
             requests.push(notify("--topics contradicts the capture, which wins"));
@@ -198,6 +203,7 @@ impl List {
         let shown = &mut self.topic_names;
         shown.version = topics.version();
         shown.inferences = topics.inferences().cloned();
+        shown.fetch_groups = topics.fetch_groups().cloned();
         shown.not_before = now.checked_add(pause);
         shown.contradictions = contradictions;
         if is_inference_due {
@@ -212,13 +218,30 @@ impl List {
         requests
     }
 
+    fn pause_between_names(&self) -> Duration {
+        PAUSE + PAUSE_PER_MESSAGE.saturating_mul(self.messages().kept().try_into().unwrap_or(u32::MAX))
+    }
+
+    fn find_groups_for_column(&mut self, context: &Context, input: &InputProgress) {
+        self.group_finder.result();
+        if !self.pane.fields.shows_groups() || self.group_finder.is_busy() || input.is_paused() {
+            return;
+        }
+        let has_waited = self.topic_names.next_groups.is_none_or(|time| context.clock.has_reached(time));
+        if (input.has_ended() || input.is_stream() && has_waited) && inference::are_groups_due(&context.index) {
+            let pause = self.pause_between_names().saturating_mul(PAUSES_PER_INFERENCE);
+            self.topic_names.next_groups = context.clock.now().checked_add(pause);
+            self.group_finder.start(());
+        }
+    }
+
     /// Whether the filter should start again, because its job begins by inferring the names that it needs.
     fn is_inference_due(&self, context: &Context, input: &InputProgress) -> bool {
         let Some(filter) = &self.filter.parsed else { return false };
         let has_waited = self.topic_names.next_inference.is_none_or(|time| context.clock.has_reached(time));
         (input.has_ended() || input.is_stream() && has_waited)
             && self.topic_names.inference_tried_with != context.index.len()
-            && inferred_topics::is_due(&context.index, filter)
+            && inference::is_due(&context.index, filter)
     }
 
     pub(crate) fn take_matches(&mut self, rule: CursorRule, context: &Context, input: &InputProgress) -> Requests {

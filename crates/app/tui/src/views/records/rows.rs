@@ -62,7 +62,7 @@ impl RecordRows {
         let ink = match role {
             Role::Produced => theme.region(Region::RequestBody),
             Role::Fetched => theme.region(Region::ResponseBody),
-            Role::Replicated => theme.faint(),
+            Role::Replicated | Role::Snapshot => theme.faint(),
         };
         let is_marked = cells.has_trouble;
         let unlisted = cells.headers;
@@ -96,7 +96,7 @@ impl Source for RecordRows {
             // Each run has only the history of its own batch.
             let mut batches: Vec<_> = runs.iter().flat_map(|run| &run.history.batches).copied().collect();
             batches.dedup_by_key(|batch| batch.start);
-            let history = &History { batches, ..**history };
+            let history = &History { batches, share_group: None, ..**history };
             let mut found: HashMap<_, _> =
                 runs.iter().map(|run| ((run.batch, run.positions.start), (run, None))).collect();
             let outcome = index.message(*number, &mut buffer).map(|message| {

@@ -30,6 +30,7 @@ use super::macros::{extent, fields, list, optional};
 use super::row::{self, RowGetter, RowKind, by_batch, by_row, unless_plain};
 use super::whole::{WholeGetter, WholeValue};
 use super::{FieldInfo, FieldType, Form, JsonPath, WiresharkField};
+use crate::acquired::Delivery;
 use crate::cell::CellRef;
 use crate::filter::record::RecordHead;
 use crate::filter::role::{BatchRole, Role};
@@ -318,10 +319,11 @@ fields! {
     Group {
         name: "group",
         also: ["group_id", "group.id", "kafka.group_id"],
-        about: "consumer, share or streams group",
+        about: "consumer, share or streams group; for a fetch, it is inferred",
         ty: FieldType::Text,
         extent: Extent::Entity,
         getter: Getter::Body(group),
+        in_row: by_batch(row::group),
     }
     Member {
         name: "member",
@@ -630,7 +632,7 @@ fields! {
         "id of the topic, if its message or an earlier one has it",
         by_batch(row::topic_id);
     Action: "action", FieldType::Text,
-        "why it was sent, such as produced, fetched or replicated",
+        "why it was sent: produced, fetched, replicated, or as part of a snapshot",
         by_batch(|row| CellRef::text(row.history.map(|history| history.role.name())));
     BatchResends: "resends", FieldType::Number,
         "number of an earlier request that sent the same batch",
@@ -691,6 +693,12 @@ fields! {
     ValueNote: "value_note", FieldType::Text,
         "why the value couldn't be decoded",
         unless_plain(|row| CellRef::text(row.record.value_decoded.note.as_ref()));
+    Acquired: "acquired", FieldType::Flag,
+        "in a ShareFetch response, whether the member acquired it",
+        by_row(|row| CellRef::flag(row.record.is_acquired()));
+    DeliveryCount: "deliveryCount", FieldType::Number,
+        "how often a share group has delivered it, if the member acquired it",
+        by_row(|row| CellRef::int(row.record.delivery.and_then(Delivery::count)));
 
     [Fields]
     LeafPath: "path", FieldType::Text,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use kafkascope_protocol::protocol::{Catalog, Meaning, SchemaKind, Side, Type};
 use kafkascope_traffic::conversation::{Message, MessageKind};
 
+use crate::filter::resource;
 use crate::filter::role::{BatchRole, Candidate, Role};
 
 /// What `api` is for a bare SASL token, which has no API key.
@@ -49,7 +50,8 @@ pub(super) fn throttle(candidate: &Candidate<'_>) -> Option<Role> {
 }
 
 pub(super) fn topic(candidate: &Candidate<'_>) -> Option<Role> {
-    (candidate.means(Meaning::Topic) || candidate.means(Meaning::TopicId)).then_some(Role::Topic)
+    let is_topic = candidate.means(Meaning::Topic) || candidate.means(Meaning::TopicId);
+    if is_topic { Some(Role::Topic) } else { in_resource(candidate) }
 }
 
 pub(super) fn partition(candidate: &Candidate<'_>) -> Option<Role> {
@@ -57,17 +59,22 @@ pub(super) fn partition(candidate: &Candidate<'_>) -> Option<Role> {
 }
 
 pub(super) fn group(candidate: &Candidate<'_>) -> Option<Role> {
-    (candidate.means(Meaning::Group) || is_coordinator_key(candidate)).then_some(Role::Text)
+    let is_group = candidate.means(Meaning::Group) || is_coordinator_key(candidate);
+    if is_group { Some(Role::Text) } else { in_resource(candidate) }
 }
 
 pub(super) fn transaction(candidate: &Candidate<'_>) -> Option<Role> {
-    (candidate.means(Meaning::Transaction) || is_coordinator_key(candidate)).then_some(Role::Text)
+    let is_transaction = candidate.means(Meaning::Transaction) || is_coordinator_key(candidate);
+    if is_transaction { Some(Role::Text) } else { in_resource(candidate) }
 }
 
-/// Whether the candidate names the group or transaction whose coordinator is looked up. Filters ignore the type of the
-/// key, since groups and transactions rarely have the same names.
+fn in_resource(candidate: &Candidate<'_>) -> Option<Role> {
+    resource::is_in_field(candidate.plan, candidate.field).then_some(Role::Resource)
+}
+
+/// Whether the candidate names the group or transaction whose coordinator is looked up.
 fn is_coordinator_key(candidate: &Candidate<'_>) -> bool {
-    candidate.plan.name.starts_with("FindCoordinator") && matches!(candidate.key(), "key" | "coordinatorKeys")
+    resource::is_lookup(candidate.plan) && matches!(candidate.key(), "key" | "coordinatorKeys")
 }
 
 pub(super) fn producer_id(candidate: &Candidate<'_>) -> Option<Role> {

@@ -10,6 +10,7 @@ use kafkascope_traffic::conversation::Message;
 use crate::batch::history::History;
 use crate::batch::{Batch, Decoded, Record};
 use crate::cell::{CellRef, Contents};
+use crate::fetch_groups;
 use crate::filter::record::RecordHead;
 
 /// What a command prints a line for. It decides what the name of a field means.
@@ -114,6 +115,11 @@ pub(super) const fn unless_plain(get: ReadCell) -> RowGetter {
 
 pub(super) fn topic_id<'r>(row: &RowData<'r, '_>) -> CellRef<'r> {
     CellRef::text(row.batch.topic_id_in(row.message).map(uuid_text))
+}
+
+pub(super) fn group<'r>(row: &RowData<'r, '_>) -> CellRef<'r> {
+    let group = fetch_groups::of_batch(row.message, row.history, row.batch);
+    group.map_or(CellRef::Null, |group| CellRef::Text(String::from_utf8_lossy(group)))
 }
 
 pub(super) fn end_to_end<'r>(row: &RowData<'r, '_>) -> CellRef<'r> {

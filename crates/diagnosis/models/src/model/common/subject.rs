@@ -5,7 +5,7 @@ use kafkascope_protocol::dissect::ClusterKey;
 use std::fmt::Write;
 use std::net::{IpAddr, SocketAddr};
 
-use crate::observation::{Client, Instance, Place, Symbol, Symbols};
+use crate::observation::{Client, Instance, Place, Resource, Symbol, Symbols};
 
 /// The host of a client, and a broker.
 pub type Path = (IpAddr, SocketAddr);
@@ -54,6 +54,14 @@ impl Subject {
 
     pub fn topic(self, topic: Symbol) -> Self {
         Self { topic: Some(topic), ..self }
+    }
+
+    pub fn resource(self, resource: Resource) -> Self {
+        match resource {
+            Resource::Topic(topic) => self.topic(topic),
+            Resource::Group(group) => self.group(group),
+            Resource::Transaction(id) => self.transaction(id),
+        }
     }
 
     pub fn place(self, (topic, partition): Place) -> Self {

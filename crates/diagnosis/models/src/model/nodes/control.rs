@@ -11,7 +11,7 @@ use super::node::sending_node;
 use super::roster::Recency;
 use super::{Nodes, commands};
 use crate::model::{Coverage, Offset, Subject, Timeline};
-use crate::observation::{Field, NodeState, Observation, Statement, Symbols};
+use crate::observation::{Field, NodeState, Observation, Resource, Statement, Symbols};
 
 /// A node that starts or catches up reads old records of the metadata log. Beyond this margin, they are no events.
 const MAX_NEWS_AGE: Duration = Duration::from_seconds(60);
@@ -135,11 +135,16 @@ fn apply_statement(
             let timeline = if recency == Recency::News { timeline } else { &mut discarded };
             leaders.apply_decision((names.add_topic(topic), change.partition), change, message, timeline);
         }
-        Statement::Change(kind, topic, text) => {
-            let topic = topic.as_ref().map(|topic| names.add_topic(topic));
+        Statement::Change(kind, resource, text) => {
+            let resource = resource.as_ref().map(|name| names.add_resource(name, message.cluster));
             if recency == Recency::News {
-                let subject = Subject { topic, ..Subject::ALL };
-                timeline.change(*kind, subject, format!("{} {text}", subject.name(names)), reference);
+                let subject = resource.map_or(Subject::ALL, |resource| Subject::ALL.resource(resource));
+                let noun = match resource {
+                    Some(Resource::Group(_)) => "group ",
+                    Some(Resource::Transaction(_)) => "transactional id ",
+                    Some(Resource::Topic(_)) | None => "",
+                };
+                timeline.change(*kind, subject, format!("{noun}{} {text}", subject.name(names)), reference);
             }
         }
     }

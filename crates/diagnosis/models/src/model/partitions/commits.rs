@@ -22,6 +22,7 @@ const MAX_OFFSETS: usize = 1 << 18;
 const MAX_OPEN_TRANSACTIONS: usize = 1 << 9;
 const MAX_OFFSETS_PER_TRANSACTION: usize = 1 << 10;
 const MAX_COMMITTERS: usize = 8;
+const MAX_RESETS: usize = 16;
 
 #[derive(Debug, Default)]
 pub struct Commits {
@@ -94,7 +95,7 @@ impl Sighting {
 }
 
 /// The commits of one client for a group and partition.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub struct Committer {
     pub peers: Peers,
     pub(super) last_offset: Offset,
@@ -107,6 +108,17 @@ pub struct Committer {
     pub longest_request: Reference,
     /// It has sent a member id, unlike a tool that resets offsets.
     pub is_member: bool,
+    /// Unless it is a member: its first commit, and those that have moved the group. The last one is the latest.
+    pub(crate) resets: Vec<Reset>,
+}
+
+/// A commit from outside of the group. It only resets the offset if its client is no consumer.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Reset {
+    pub request: Reference,
+    pub offset: Offset,
+    /// There was no room for some resets just before it.
+    pub follows_omitted: bool,
 }
 
 /// An offset that was committed or looked up.
@@ -445,6 +457,7 @@ impl Committed {
             longest_step: 0,
             longest_request: commit.message,
             is_member: commit.is_member,
+            resets: Vec::new(),
         };
         committer.add(commit, previous);
         self.committers.truncate(MAX_COMMITTERS - 1);
@@ -464,6 +477,12 @@ impl Committer {
         if step > self.longest_step {
             self.longest_step = step;
             self.longest_request = commit.message;
+        }
+        let is_reset = !self.is_member && commit.message.key == Some(ApiKey::OFFSET_COMMIT);
+        if is_reset && (self.resets.is_empty() || commit.offset != previous) {
+            let follows_omitted = self.resets.len() == MAX_RESETS;
+            self.resets.truncate(MAX_RESETS - 1);
+            self.resets.push(Reset { request: commit.message, offset: commit.offset, follows_omitted });
         }
     }
 }

@@ -43,7 +43,7 @@ impl Topic {
         match role {
             Role::Produced => self.producers.add(link),
             Role::Fetched => self.consumers.add(link),
-            Role::Replicated => {}
+            Role::Replicated | Role::Snapshot => {}
         }
     }
 
@@ -87,7 +87,7 @@ impl Volume {
         let (records, bytes) = match role {
             Role::Produced => (&mut self.produced, &mut self.produced_bytes),
             Role::Fetched => (&mut self.fetched, &mut self.fetched_bytes),
-            Role::Replicated => (&mut self.replicated, &mut self.replicated_bytes),
+            Role::Replicated | Role::Snapshot => (&mut self.replicated, &mut self.replicated_bytes),
         };
         *records = records.saturating_add(more_records);
         *bytes = bytes.saturating_add(more_bytes);

@@ -6,7 +6,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::ClusterKey;
 
 use crate::model::Subject;
-use crate::observation::{EventType, Symbol, Symbols};
+use crate::observation::{Client, EventType, Resource, Symbols};
 
 #[derive(Debug, Clone)]
 pub struct StoryEvent {
@@ -16,8 +16,8 @@ pub struct StoryEvent {
     pub cluster: Option<ClusterKey>,
     /// It is the request of an administrator.
     pub is_command: bool,
-    /// The topics, groups and other resources that such a request names.
-    pub resources: Box<[Symbol]>,
+    /// The topics, groups and transactional ids that such a request names.
+    pub resources: Box<[Resource]>,
     /// The code of an error.
     pub code: Option<i64>,
     /// What happened, escaped, and without the client or, if it has none, the partition.
@@ -44,6 +44,23 @@ impl StoryEvent {
                 | EventType::Rewound
                 | EventType::Jumped
         )
+    }
+
+    /// The resources of its subject and of its request. One may be repeated.
+    pub fn all_resources(&self) -> impl Iterator<Item = Resource> {
+        let Subject { topic, group, transaction, .. } = self.subject;
+        let of_subject =
+            [topic.map(Resource::Topic), group.map(Resource::Group), transaction.map(Resource::Transaction)];
+        of_subject.into_iter().flatten().chain(self.resources.iter().copied())
+    }
+
+    /// The client or the host that it is about, escaped. Tools share their client ids, so a command has both.
+    pub fn actor(&self, names: &Symbols) -> Option<String> {
+        match (self.subject.client, self.subject.host) {
+            (Some(Client::Id(id)), Some(host)) if self.is_command => Some(format!("{} at {host}", names.quoted(id))),
+            (Some(client), _) => Some(names.quoted_client(client)),
+            (None, host) => Some(host?.to_string()),
+        }
     }
 
     /// Its text, with the partition if that is its subject.

@@ -2,14 +2,14 @@
 
 use std::net::IpAddr;
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_protocol::dissect::ClusterKey;
 
 use super::event::StoryEvent;
-use crate::observation::{Client, EventType, Place, Symbol, Symbols};
+use crate::observation::{Client, EventType, Place, Resource, Symbol, Symbols};
 
 /// A margin above the backoffs of most clients. After a longer pause, the same event of a client is news again.
 const MAX_CLIENT_PAUSE: Duration = Duration::from_seconds(30);
@@ -26,6 +26,16 @@ pub struct Folded<'e> {
     pub count: u64,
     /// The partitions of the events, unless these are about a client.
     places: Vec<Place>,
+    /// The hosts of their client.
+    hosts: HashSet<IpAddr>,
+}
+
+/// What an event gives a new state.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Changed {
+    Partition(Place),
+    /// The settings, ACLs or offsets of a resource, or of the brokers.
+    Resource(Option<Resource>),
 }
 
 /// What the events of one [`Folded`] have in common.
@@ -35,14 +45,14 @@ struct Likeness<'e> {
     kind: EventType,
     text: &'e str,
     client: Option<Client>,
-    /// The host of an event without a client.
+    /// The host of a command, or of an event without a client.
     host: Option<IpAddr>,
 }
 
 impl<'e> Likeness<'e> {
     fn of(event: &'e StoryEvent) -> Self {
         let client = event.subject.client;
-        let host = if client.is_some() { None } else { event.subject.host };
+        let host = if client.is_some() && !event.is_command { None } else { event.subject.host };
         Self { cluster: event.cluster, kind: event.kind, text: &event.text, client, host }
     }
 }
@@ -54,8 +64,8 @@ pub fn fold<'e>(events: impl IntoIterator<Item = &'e StoryEvent>) -> Vec<Folded<
     let mut latest_changes = HashMap::<_, usize>::default();
     for event in without_echoes(events) {
         let likeness = Likeness::of(event);
-        let changed = changed_partition(event).map(|place| (event.cluster, event.kind, place));
-        // The changes of a partition stay in their order, so that the last one has its present state.
+        let changed = changed(event).map(|changed| (event.cluster, event.kind, changed));
+        // The changes of a partition or resource stay in their order, so that the last one has its present state.
         let earliest = changed.and_then(|changed| latest_changes.get(&changed)).copied().unwrap_or(0);
         let alike = latest_positions.get(&likeness).copied().filter(|position| *position >= earliest);
         let position = match alike.and_then(|position| Some((position, entries.get_mut(position)?))) {
@@ -74,6 +84,13 @@ pub fn fold<'e>(events: impl IntoIterator<Item = &'e StoryEvent>) -> Vec<Folded<
     entries
 }
 
+fn changed(event: &StoryEvent) -> Option<Changed> {
+    if matches!(event.kind, EventType::Config | EventType::Acl | EventType::Offsets) {
+        return Some(Changed::Resource(event.all_resources().next()));
+    }
+    changed_partition(event).map(Changed::Partition)
+}
+
 /// The partition of an event that isn't about a client.
 fn changed_partition(event: &StoryEvent) -> Option<Place> {
     if event.subject.client.is_some() {
@@ -83,7 +100,7 @@ fn changed_partition(event: &StoryEvent) -> Option<Place> {
 }
 
 /// Leaves out the records of the metadata log that only repeat the request of an administrator.
-fn without_echoes<'e>(events: impl IntoIterator<Item = &'e StoryEvent>) -> impl Iterator<Item = &'e StoryEvent> {
+pub fn without_echoes<'e>(events: impl IntoIterator<Item = &'e StoryEvent>) -> impl Iterator<Item = &'e StoryEvent> {
     let mut last_requests = HashMap::<_, Time>::default();
     events.into_iter().filter(move |event| {
         if !matches!(event.kind, EventType::Config | EventType::Acl | EventType::TopicCreated | EventType::TopicDeleted)
@@ -101,7 +118,7 @@ fn without_echoes<'e>(events: impl IntoIterator<Item = &'e StoryEvent>) -> impl 
 
 impl<'e> Folded<'e> {
     fn new(first: &'e StoryEvent) -> Self {
-        let mut entry = Self { first, last: first.time, count: 0, places: Vec::new() };
+        let mut entry = Self { first, last: first.time, count: 0, places: Vec::new(), hosts: HashSet::default() };
         entry.add(first);
         entry
     }
@@ -115,10 +132,25 @@ impl<'e> Folded<'e> {
         self.last = event.time;
         self.count += 1;
         self.places.extend(changed_partition(event));
+        self.hosts.extend(event.subject.host);
     }
 
     /// A sentence with its subject, escaped.
     pub fn summary(&self, names: &Symbols) -> String {
+        self.sentence(self.first.actor(names), names)
+    }
+
+    /// Like [`Folded::summary`], but any client has its host, or the number of its hosts.
+    pub fn summary_with_hosts(&self, names: &Symbols) -> String {
+        let actor = match (self.first.subject.client_id(), self.first.subject.host, self.hosts.len()) {
+            (Some(id), Some(host), 1) => Some(format!("{} at {host}", names.quoted(id))),
+            (Some(id), _, hosts @ 2..) => Some(format!("{} at {hosts} hosts", names.quoted(id))),
+            _ => self.first.actor(names),
+        };
+        self.sentence(actor, names)
+    }
+
+    fn sentence(&self, actor: Option<String>, names: &Symbols) -> String {
         let subject = self.first.subject;
         let mut text = self.first.text.clone();
         // The address of a broker already tells the cluster.
@@ -132,10 +164,9 @@ impl<'e> Folded<'e> {
             let duration = self.last - self.first.time;
             text = format!("{text} ({})", units::times(self.count, duration.nanoseconds()));
         }
-        match (subject.client, subject.host) {
-            (Some(client), _) => format!("{} {text}", names.quoted_client(client)),
-            (None, Some(host)) => format!("{host} {text}"),
-            (None, None) => text,
+        match actor {
+            Some(actor) => format!("{actor} {text}"),
+            None => text,
         }
     }
 

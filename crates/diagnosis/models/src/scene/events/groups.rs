@@ -1,14 +1,18 @@
 //! The events of groups: members that come and go, their assignments, and offsets that a tool has set.
 
+use std::collections::BTreeMap;
+
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::draft::{Draft, as_user};
-use crate::model::{Models, Subject};
+use crate::model::{Models, Offset, Subject};
 use crate::observation::{EventType, Place, Reference};
 use crate::scene::{Description, Ordered, Profile};
 
 /// A tool sets offsets with one request, and this leaves room for a retry.
 const MAX_COMMITS_OF_TOOL: u64 = 2;
+/// The partitions of a topic whose new offsets an event lists.
+const MAX_SHOWN_OFFSETS: usize = 32;
 
 /// The partitions of one event, and the message that shows it.
 struct PartitionList {
@@ -28,27 +32,52 @@ pub(super) fn add_events(draft: &mut Draft<'_>, description: &Description<'_>) {
     add_assignments(draft);
 }
 
+/// The offsets that one request has set in a topic.
+struct TopicReset {
+    request: Reference,
+    /// The offset of each partition.
+    offsets: BTreeMap<i64, Offset>,
+    follows_omitted: bool,
+}
+
 /// Adds the commits of clients that neither are members nor consume.
 fn add_offset_resets(draft: &mut Draft<'_>, description: &Description<'_>) {
     let Models { names, partitions, .. } = draft.models;
-    let mut resets = Ordered::<_, PartitionList>::default();
-    for (&(group, place), committed) in partitions.commits.all.rows() {
+    let mut resets = Ordered::<_, TopicReset>::default();
+    for (&(group, (topic, partition)), committed) in partitions.commits.all.rows() {
         for committer in &committed.committers {
-            let request = committer.longest_request;
-            if !committer.is_member && request.key == Some(ApiKey::OFFSET_COMMIT) {
-                let reset = resets.entry((committer.peers.instance, group)).or_insert(PartitionList::new(request));
-                reset.places.push(place);
+            let Some(client) = description.clients.get(&committer.peers.instance) else { continue };
+            if client.consumer.is_some() || commits_like_consumer(client) {
+                continue;
+            }
+            for reset in &committer.resets {
+                let key = (client.instance, group, topic, reset.request.message);
+                let new = TopicReset { request: reset.request, offsets: BTreeMap::new(), follows_omitted: false };
+                let of_topic = resets.entry(key).or_insert(new);
+                of_topic.offsets.insert(partition, reset.offset);
+                of_topic.follows_omitted |= reset.follows_omitted;
             }
         }
     }
-    for ((instance, group), reset) in resets {
-        let Some(client) = description.clients.get(&instance) else { continue };
-        if client.consumer.is_some() || commits_like_consumer(client) {
-            continue;
+    for ((instance, group, topic, _), reset) in resets {
+        let user = as_user(description.clients.get(&instance).and_then(Profile::user), names);
+        let text = format!("set the offsets of group {} in {}", names.quoted(group), reset.text(&names.text(topic)));
+        let omission = if reset.follows_omitted { ", after further resets that aren't listed" } else { "" };
+        let subject = Subject::of(instance).group(group).topic(topic);
+        draft.add(reset.request, EventType::Offsets, subject, format!("{text}{user}{omission}")).is_command = true;
+    }
+}
+
+impl TopicReset {
+    /// `orders[0] to 47, orders[1] to 12`.
+    fn text(&self, topic: &str) -> String {
+        let shown = self.offsets.iter().take(MAX_SHOWN_OFFSETS);
+        let list: Vec<String> =
+            shown.map(|(partition, offset)| format!("{topic}[{partition}] to {}", offset.get())).collect();
+        match self.offsets.len() - list.len() {
+            0 => list.join(", "),
+            more => format!("{} and {more} more", list.join(", ")),
         }
-        let user = as_user(client.user(), names);
-        let text = format!("set the offsets of group {} in {}{user}", names.quoted(group), names.places(reset.places));
-        draft.add(reset.message, EventType::Offsets, Subject::of(instance).group(group), text).is_command = true;
     }
 }
 

@@ -5,13 +5,12 @@ use std::cmp::Ordering;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::codes;
-use kafkascope_query::filter::Filter;
 
 use super::draft::{Draft, as_user};
 use crate::model::{Cause, EventKind, Groups, Models, Rebalance, TimelineEvent};
 use crate::observation::EventType;
 
-pub(super) fn add_events(draft: &mut Draft<'_>, catalog: &Catalog, filter: Option<&Filter>) {
+pub(super) fn add_events(draft: &mut Draft<'_>, catalog: &Catalog) {
     let models = draft.models;
     for recorded in models.timeline.events().iter().filter(|event| event.is_certain(&models.groups)) {
         let TimelineEvent { subject, kind, message } = recorded;
@@ -22,10 +21,7 @@ pub(super) fn add_events(draft: &mut Draft<'_>, catalog: &Catalog, filter: Optio
             event.is_command = true;
             event.resources.clone_from(resources);
         }
-        // One message can change many partitions, so a filter for topics or partitions decides for each event.
-        let by_place =
-            filter.and_then(|filter| filter.accepts_place(models.names.bytes(subject.topic?), subject.partition));
-        event.is_selected = by_place.unwrap_or_else(|| recorded.is_selected(&models.groups));
+        event.is_selected = recorded.is_selected(&models.groups);
     }
 }
 

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use kafkascope_protocol::dissect::{Member, Value, Withheld, uuid_text};
-use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Meaning, Side};
+use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Meaning};
+use kafkascope_query::fetch_groups::{GroupsOfFetch, PartitionGroups};
 use kafkascope_query::filter::{Candidate, Field, FieldType, Getter, Reading, Topic, sasl_user, topic_in};
 use kafkascope_query::records::topic_name;
 
@@ -11,18 +12,6 @@ use super::{OpenPartition, OpenTopic, Reader};
 use crate::grouping::dimension::Origin;
 use crate::grouping::key::Atom;
 use crate::grouping::topic::Mention;
-
-/// The key types of `FindCoordinator`. Version 0 has no type, and only looks up groups.
-const GROUP_KEY: i64 = 0;
-const TRANSACTION_KEY: i64 = 1;
-
-/// What a `FindCoordinator` request has said so far.
-#[derive(Default)]
-pub(super) struct CoordinatorLookup {
-    key_type: i64,
-    /// Before version 4, the key precedes its type, so it is kept until the end of the message.
-    pub(super) key: Vec<u8>,
-}
 
 /// Gives a number the unit or name that the type of its field calls for.
 pub(super) fn number(catalog: &Catalog, ty: FieldType, value: i64) -> Atom<'_> {
@@ -60,36 +49,50 @@ impl<'p> Reader<'_, 'p> {
             (Some(Meaning::Topic | Meaning::TopicId), _) if let Some(topic) = topic_in(value) => self.topic(topic),
             (Some(Meaning::Partition), Value::Int(number @ 0..)) => {
                 self.set(&Field::Partition, Atom::Int(number));
+                if let Some(group) = self.partition_groups.as_ref().and_then(|groups| groups.of(number)) {
+                    self.set_inferred_group(group);
+                }
                 self.partition = Some(OpenPartition { depth: self.nest.depth(), number });
                 self.select_place();
             }
             _ if let Some(user) = sasl_user(member, value) => self.set(&Field::User, Atom::Text(&user)),
-            _ if self.message.key() == Some(ApiKey::FIND_COORDINATOR) => self.coordinator_field(field, member, value),
+            _ if field.resource.is_some() => self.resource_field(field, value),
+            // A response doesn't say what its keys are, so it inherits those of its request instead.
+            _ if self.message.key() == Some(ApiKey::FIND_COORDINATOR) && field.key() == "key" => {}
             _ if self.payloads == 0 => self.ask_getters(field, member, value),
             _ => {}
         }
     }
 
-    /// Reads a field of `FindCoordinator`. Unlike filters, groupings tell groups and transactions apart by the key type.
-    fn coordinator_field(&mut self, field: &protocol::Field, member: Member<'p>, value: Value<'_>) {
-        match (field.key(), value) {
-            ("keyType", Value::Int(key_type)) => self.lookup.key_type = key_type,
-            ("coordinatorKeys", Value::String(Some(key))) => self.coordinator_key(key),
-            ("key", Value::String(Some(key))) if self.message.side() == Side::Request => self.lookup.key = key.to_vec(),
-            // A response has no key type, so it inherits the keys of its request instead.
-            ("key", _) => {}
-            _ => self.ask_getters(field, member, value),
+    /// Sets the topic, group or transaction that a setting, an ACL or a lookup of a coordinator names.
+    fn resource_field(&mut self, field: &protocol::Field, value: Value<'_>) {
+        let mut reader = std::mem::take(&mut self.resources);
+        if let Some(resource) = reader.read(field, value) {
+            match resource.meaning.and_then(Field::of_resource) {
+                Some(Field::Topic) => self.topic(Topic::Name(resource.name)),
+                Some(field) => self.set(&field, Atom::Text(resource.name)),
+                None => {}
+            }
+        }
+        self.resources = reader;
+    }
+
+    /// Sets the group of a fetch that doesn't name one, or prepares to set that of each partition.
+    pub(super) fn start_fetch(&mut self) {
+        let Some(of_fetch) = GroupsOfFetch::of(self.message) else { return };
+        if of_fetch.common().is_none() && !self.grouping.lists {
+            self.partition_groups = Some(PartitionGroups::new(of_fetch));
+            return;
+        }
+        for group in of_fetch.of_message(self.message) {
+            self.set_inferred_group(group);
         }
     }
 
-    pub(super) fn coordinator_key(&mut self, key: &[u8]) {
-        if key.is_empty() {
-            return;
-        }
-        match self.lookup.key_type {
-            GROUP_KEY => self.set(&Field::Group, Atom::Text(key)),
-            TRANSACTION_KEY => self.set(&Field::Transaction, Atom::Text(key)),
-            _ => {}
+    /// A response has its own, so it must not inherit that of another partition.
+    fn set_inferred_group(&mut self, group: &[u8]) {
+        if let Some(number) = self.dimensions().position(|(_, dimension)| dimension.field == Field::Group) {
+            self.nest.set(number, Atom::Text(group));
         }
     }
 
@@ -99,6 +102,9 @@ impl<'p> Reader<'_, 'p> {
     }
 
     fn topic(&mut self, topic: Topic<'_>) {
+        if let Some(groups) = &mut self.partition_groups {
+            groups.start_topic(topic);
+        }
         // Looking up an id may take a pass over the capture.
         if !self.selects && !self.grouping.has(|dimension| dimension.field == Field::Topic) {
             return;

@@ -7,16 +7,18 @@ use kafkascope_protocol::dissect::{
 };
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
 use kafkascope_protocol::{datum, protocol};
+use kafkascope_query::acquired::{Acquisitions, Delivery, has_acquisitions};
 use kafkascope_query::filter::datum::{DatumMatcher, Receiver};
 use kafkascope_query::filter::record::{self, RecordHead};
-use kafkascope_query::filter::{BatchValue, Extent, Field, Getter, RecordGetter};
+use kafkascope_query::filter::{BatchValue, Extent, Field, Getter, RecordGetter, RowFilter};
+use kafkascope_query::history::Role;
 use kafkascope_query::records::{self, Decoding, Found};
 use kafkascope_render::json;
 use kafkascope_traffic::conversation::Message;
 
 use super::Reader;
 use super::rows::Place;
-use crate::grouping::dimension::{Level, Origin};
+use crate::grouping::dimension::{Grouping, Level, Origin};
 use crate::grouping::key::Atom;
 use crate::grouping::part::Record;
 
@@ -38,6 +40,38 @@ impl Selected {
     }
 }
 
+/// Which records of a message count. The others weren't produced, fetched or replicated.
+pub(super) enum Counted {
+    All,
+    /// Those that the member of a share group has acquired.
+    Acquired(Acquisitions),
+    /// They are a snapshot.
+    Nothing,
+}
+
+impl Counted {
+    /// All count if a dimension or the filter tells them apart.
+    pub(super) fn of(message: &Message<'_, '_>, grouping: &Grouping, filter: &RowFilter<'_>) -> Self {
+        let is_named = |field| grouping.has(|dimension| dimension.field == field) || filter.asks_for(&field);
+        if grouping.lists {
+            return Self::All;
+        }
+        if has_acquisitions(message) && !is_named(Field::Acquired) {
+            return Self::Acquired(Acquisitions::of(message));
+        }
+        if Role::of(message) == Role::Snapshot && !is_named(Field::Action) { Self::Nothing } else { Self::All }
+    }
+
+    #[inline]
+    fn includes(&self, batch_start: u32, offset: i64) -> bool {
+        match self {
+            Self::All => true,
+            Self::Acquired(acquisitions) => acquisitions.delivery(batch_start, offset) != Some(Delivery::NotAcquired),
+            Self::Nothing => false,
+        }
+    }
+}
+
 /// A batch that is being decoded.
 pub(super) struct OpenBatch {
     start: u32,
@@ -50,8 +84,8 @@ pub(super) struct OpenBatch {
 }
 
 impl<'p> Reader<'_, 'p> {
-    /// Reads the header of the batch that is the current node.
-    pub(super) fn count_batch(&mut self, batch: &[u8]) {
+    /// Reads the header of the batch that is the current node. `start` is its position, or that of its partition's batches.
+    pub(super) fn count_batch(&mut self, start: u32, batch: &[u8]) {
         let overview = RecordsOverview::counted(self.options.catalog, batch);
         for (_, dimension) in self.dimensions() {
             let Extent::Batch(wanted) = dimension.field.extent() else { continue };
@@ -67,15 +101,23 @@ impl<'p> Reader<'_, 'p> {
             self.list_batch(batch);
         }
         self.records += overview.records;
-        // Records that are decoded count themselves.
-        let records = if self.options.internal_only { u32::try_from(overview.records).unwrap_or(u32::MAX) } else { 0 };
+        let records = match &self.counted {
+            // Records that are decoded count themselves.
+            _ if !self.options.internal_only => 0,
+            Counted::All => overview.records,
+            Counted::Acquired(acquisitions) => {
+                acquisitions.count(self.options.catalog, start, batch).unwrap_or(overview.records)
+            }
+            Counted::Nothing => 0,
+        };
+        let records = u32::try_from(records).unwrap_or(u32::MAX);
         self.nest.change(|node| (node.load.records, node.load.batch_bytes) = (records, batch.len() as u32));
     }
 
     pub(super) fn enter_batch(&mut self, start: u32) {
         let batch = BatchInfo::batches(self.message.frame.get(start as usize..).unwrap_or_default()).next();
         if let Some((_, bytes)) = batch {
-            self.count_batch(bytes);
+            self.count_batch(start, bytes);
         }
         let history = self.rows.history.and_then(|history| history.batch(start)).copied().unwrap_or_default();
         if let Some(code) = history.error
@@ -113,6 +155,9 @@ impl<'p> Reader<'_, 'p> {
         }
         let counts_markers = || self.grouping.lists || self.grouping.has(|dimension| dimension.field == Field::Control);
         if batch.info.is_some_and(BatchInfo::is_control) && !counts_markers() {
+            return;
+        }
+        if !self.counted.includes(batch.start, offset) {
             return;
         }
         if let Some(values) = &self.row_values {
