@@ -272,11 +272,13 @@ FROM copies WHERE client IN $clients;
 -- name: client_records
 -- "reads page-views: 36 records", "Records fetched": each record once for each group that the client reads it for.
 -- From the middle, nothing shows which of its groups a fetch is for, so each record may count only once.
+-- A share consumer reads a record each time that it acquires it.
 WITH copies AS (
-    SELECT client, topic, count(DISTINCT connection) AS copies
+    SELECT client, topic, count(DISTINCT connection) AS copies, count(*) FILTER (is_acquired) AS acquisitions
     FROM deliveries WHERE client = $client AND is_record GROUP BY client, cluster, topic, partition, "offset"
 )
-SELECT [count(*), coalesce(sum(least(copies, coalesce(groups, 1))), 0)] AS records
+SELECT [coalesce(sum(greatest(1, acquisitions)), 0),
+    coalesce(sum(greatest(least(copies, coalesce(groups, 1)), acquisitions)), 0)] AS records
 FROM copies LEFT JOIN group_counts USING (client, topic);
 
 -- name: skipped

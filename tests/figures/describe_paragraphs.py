@@ -186,6 +186,8 @@ def claim_event(line: Line, subject: Subject) -> None:
     truncations = r": replica \d+ was told to truncate its log <times> times in <period>, once from offset <before> to <after>"
     line.claim("truncations", subject, PARTITION + truncations)
     line.claim("created_topic", subject, r"(?P<topic>\S+) \(<partitions> par[a-z]*(?:, <replicas> replica)?")
+    if "set the offsets of group" in line.text:
+        line.claim("copied", subject, r"\] to <value>")
     if re.search(r"sent [A-Z]\w+:|the cluster set", line.text):
         line.skip(r"\S*\.\.\.")
         for value in map(float, line.unclaimed()):

@@ -290,7 +290,7 @@ SELECT fetches.message, fetches.connection, client, cluster, fetches.topic, fetc
     seconds(timestamp) AS created, min(created) OVER (PARTITION BY records.message, records.topic, records.partition)
         AS earliest_created, control IS NOT NULL AS is_marker,
     control IS NULL AND reads_committed AND coalesce(aborted, false) AS is_dropped,
-    NOT is_marker AND NOT is_dropped AS is_record
+    NOT is_marker AND NOT is_dropped AS is_record, api = 'ShareFetch' AS is_acquired
 FROM records JOIN fetches
     ON (records.message, records.topic, records.partition) = (fetches.message, topic_or_id, fetches.partition)
 WHERE NOT is_follower AND NOT is_partial AND (api = 'Fetch'

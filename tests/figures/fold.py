@@ -80,7 +80,7 @@ WORDS_AFTER_COUNTS = {
 WORDS_WITHOUT_VALUES = (
     "no records|asks for a new session|closes the session|all topics|no topics|READ_COMMITTED|acks=[01]|bytes missing"
     "|gzip|snappy|lz4|zstd|transactional|commit marker|abort marker|last batch incomplete"
-    "|cut off when the connection closed"
+    "|cut off when the connection closed|releases records|rejects records"
 )
 
 

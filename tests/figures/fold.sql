@@ -452,6 +452,10 @@ SELECT line, type, unnest([
     CASE body->>'committed' WHEN 'true' THEN 'commit' WHEN 'false' THEN 'abort' END,
     CASE body->>'compressionType' WHEN '1' THEN 'gzip' WHEN '2' THEN 'snappy' WHEN '3' THEN 'lz4'
         WHEN '4' THEN 'zstd' END,
+    CASE WHEN list_contains(elements(body, '$.topics[*].partitions[*].acknowledgementBatches[*].acknowledgeTypes[*]')::TEXT[],
+        '2') THEN 'releases records' END,
+    CASE WHEN list_contains(elements(body, '$.topics[*].partitions[*].acknowledgementBatches[*].acknowledgeTypes[*]')::TEXT[],
+        '3') THEN 'rejects records' END,
     'acks=' || (body->>'acks'),
     CASE WHEN gap > 0 THEN 'bytes missing' END,
     CASE WHEN gap > 0 AND message = max(message) OVER (PARTITION BY connection, type)
