@@ -120,6 +120,9 @@ fn check(arguments: &[&str], input: &[u8]) -> String {
     let output = Command::cargo_bin("kafkascope").unwrap().args(arguments).write_stdin(input).output().unwrap();
     for (name, bytes) in [("stdout", &output.stdout), ("stderr", &output.stderr)] {
         let printed = std::str::from_utf8(bytes).unwrap_or_else(|_| panic!("{arguments:?}: {name} is not UTF-8"));
+        // In a file or pipe, CSV keeps a line break in its quoted cell.
+        let is_csv = name == "stdout" && arguments.contains(&"csv");
+        let printed = if is_csv { printed.replace("\r\n", "\n") } else { printed.to_owned() };
         let bad = printed.char_indices().find(|(_, character)| *character != '\n' && is_hostile(*character));
         if let Some((place, character)) = bad {
             let before = printed[..place].lines().last().unwrap_or_default();

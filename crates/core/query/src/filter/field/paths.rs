@@ -224,7 +224,11 @@ fn leads_into_contents(keys: &[Box<str>], is_outer: fn(&Schema) -> bool, catalog
         }
         // The schemas of records have them in an array, which has no key of its own in JSON.
         let in_array = |array: &str| JsonPath::from_root([&[array.into()], inner.keys.as_slice()].concat());
-        let paths = [in_array("batches"), in_array("messages"), inner.clone()];
+        let mut paths = vec![in_array("batches"), inner.clone()];
+        // JSON has the key and the value of a legacy message in a record, as for a batch.
+        if record::split_path(&JsonPath::at_any_depth(inner.keys.clone())).is_none() {
+            paths.push(in_array("messages"));
+        }
         catalog.schemas().any(|schema| is_data(schema) && paths.iter().any(|path| has_path(schema, path, |_| true)))
             || leads_into_contents(&inner.keys, is_data, catalog)
     })
