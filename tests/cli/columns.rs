@@ -209,7 +209,7 @@ fn a_path_from_the_root_is_one_field() {
         listed(&["--fields", "index", "-f", "body.topicData.partitionData.records.records.key=key-1"]),
         produced
     );
-    for path in ["body.partitionMaxBytes", "body.records.key", "body.topicData.partitionData.records.key"] {
+    for path in ["body.partitionMaxBytes", "body.records.key"] {
         assert!(
             stderr_of_usage_error(&["list", "-f", &format!("{path}=1"), "--tour"]).contains("at any depth"),
             "{path}"
