@@ -8,7 +8,7 @@ use std::ops::Range;
 use kafkascope_protocol::dissect::{
     DecodeOptions, Member, RecordsOverview, Scope, Span, Value, Visitor, dissect, dissect_records,
 };
-use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Field, Side};
 use kafkascope_traffic::conversation::Message;
 
 /// The key of the delivery count in a range of acquired records.
@@ -150,7 +150,7 @@ struct Reader {
 
 impl<'p> Visitor<'p> for Reader {
     fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
-        match (member.field().map(|field| field.key()), value) {
+        match (member.field().map(Field::key), value) {
             (_, Value::Records(Some([_, ..]))) => {
                 self.batches = Some(span.start..span.end());
                 self.ranges.clear();

@@ -85,7 +85,7 @@ pub(super) fn mark_resource_fields(path: &str, fields: &mut [Field]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::Catalog;
+    use crate::protocol::{Catalog, Plan};
 
     #[test]
     fn each_row_has_its_fields_in_the_latest_version() {
@@ -103,8 +103,7 @@ mod tests {
     fn each_name_of_a_resource_has_a_row() {
         let catalog = Catalog::builtin();
         for schema in catalog.schemas() {
-            let fields =
-                (0..20).filter_map(|version| catalog.plan(&schema.name, version)).flat_map(|plan| plan.fields());
+            let fields = (0..20).filter_map(|version| catalog.plan(&schema.name, version)).flat_map(Plan::fields);
             for field in fields.filter(|field| field.name.starts_with("ResourceName")) {
                 assert!(field.resource.is_some(), "{}", field.path);
             }

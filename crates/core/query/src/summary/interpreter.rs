@@ -198,7 +198,7 @@ impl<'p, C: Collector> FieldConsumer<'p, Action> for Interpreter<'_, 'p, C> {
             }
             (Action::Throttle, FieldValue::Value(Value::Int(milliseconds)), _) => self.state.throttle_ms = milliseconds,
             (Action::Acknowledgement(piece), ..) => {
-                self.state.acknowledgements.get_or_insert_default().add(piece, value)
+                self.state.acknowledgements.get_or_insert_default().add(piece, value);
             }
             (Action::HighWatermark, FieldValue::Value(Value::Int(offset @ 0..)), _) => {
                 self.collector.set_high_watermark(offset);

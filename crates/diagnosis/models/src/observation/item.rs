@@ -24,7 +24,7 @@ pub(super) enum Item<'p> {
     List(Vec<(&'p str, Self)>),
 }
 
-impl<'p> Item<'p> {
+impl Item<'_> {
     pub(super) fn children(&self) -> impl Iterator<Item = (&str, &Self)> {
         (if let Self::List(children) = self { &children[..] } else { &[] }).iter().map(|(key, item)| (*key, item))
     }

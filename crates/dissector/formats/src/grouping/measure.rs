@@ -180,8 +180,17 @@ impl Measure {
 
     pub(super) fn cell(self, totals: &Totals) -> Cell {
         let cell = match self {
-            Self::BytesIn | Self::BytesOut | Self::Bytes | Self::Records if totals.lacks_records => None,
-            Self::Produced | Self::Fetched | Self::Replicated if totals.lacks_records => None,
+            Self::BytesIn
+            | Self::BytesOut
+            | Self::Bytes
+            | Self::Records
+            | Self::Produced
+            | Self::Fetched
+            | Self::Replicated
+                if totals.lacks_records =>
+            {
+                None
+            }
             Self::BytesIn | Self::BytesOut | Self::Bytes => self.sum(totals).map(Cell::Size),
             Self::Delay(percent) => totals.delays.percentile(percent).map(Cell::Duration),
             Self::Latency(percent) => totals.latencies.percentile(percent).map(Cell::Duration),

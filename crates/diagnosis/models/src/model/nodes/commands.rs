@@ -40,8 +40,8 @@ fn record_each(
             None => response.changes.get(position),
         };
         // Only the response says which ACLs a filter has deleted.
-        let named = change.resources.iter().chain(answer.into_iter().flat_map(|answer| &answer.resources));
-        let mut resources: Vec<Resource> = named.map(|name| names.add_resource(name, request.cluster)).collect();
+        let mentioned = change.resources.iter().chain(answer.into_iter().flat_map(|answer| &answer.resources));
+        let mut resources: Vec<Resource> = mentioned.map(|name| names.add_resource(name, request.cluster)).collect();
         resources.sort_unstable();
         resources.dedup();
         resources.truncate(MAX_RESOURCES);
