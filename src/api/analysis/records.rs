@@ -71,7 +71,7 @@ pub struct Record {
     pub is_control: bool,
     /// Its bytes or the checksum of its batch are invalid, so the key, value or headers may be wrong or missing.
     pub is_damaged: bool,
-    /// In a ShareFetch response, whether the member acquired it. The application only gets those records.
+    /// In a `ShareFetch` response, whether the member acquired it. The application only gets those records.
     pub acquired: Option<bool>,
     /// How often a share group has delivered an acquired record, including this time.
     pub delivery_count: Option<i64>,

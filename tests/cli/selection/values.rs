@@ -329,7 +329,9 @@ impl Reader {
                     format!("{} {name}", object["resourceType"])
                 })];
             }
-            kind.into_iter().for_each(|kind| self.add(kind, name, &place));
+            if let Some(kind) = kind {
+                self.add(kind, name, &place);
+            }
         }
         for (key, member) in members {
             let ty = self.definitions.get(&inner(key)).map(|field| &field["type"]);

@@ -281,7 +281,7 @@ fn masked_keys_are_not_one_key_in_two_partitions() {
     let traffic = |other_keys: &str| {
         let requests = (0..20).flat_map(|id| {
             // Keys of one length are equal once they are masked.
-            let record = |start: &str| json!([{"key": format!("{start}{}", "x".repeat(id as usize)), "value": "v"}]);
+            let record = |start: &str| json!([{"key": format!("{start}{}", "x".repeat(usize::try_from(id).unwrap())), "value": "v"}]);
             [
                 produced(2 * id, "one", "trips", 0, &record("a")),
                 produced(2 * id + 1, "other", "trips", 1, &record(other_keys)),

@@ -33,7 +33,7 @@ pub fn prepare<'p>(mut input: CaptureInput<'p>, catalog: &'static Catalog, shows
 /// Lets the first id that nothing else names start a pass of the models over all messages. A stream stays as it is.
 pub fn topics_on_demand<'p>(mut input: CaptureInput<'p>, catalog: &'static Catalog) -> CaptureInput<'p> {
     let Some(reopen) = second_pass(&input, catalog) else { return input };
-    let find = move || reopen().map(|all| inference::infer(all, catalog)).unwrap_or_default();
+    let find = move || reopen().map_or_default(|all| inference::infer(all, catalog));
     input.topics = input.topics.with_inferences(Some(Inferences::on_demand(find)));
     input
 }
@@ -41,7 +41,7 @@ pub fn topics_on_demand<'p>(mut input: CaptureInput<'p>, catalog: &'static Catal
 /// Lets the first question for the group of a fetch start such a pass.
 fn groups_on_demand<'p>(mut input: CaptureInput<'p>, catalog: &'static Catalog) -> CaptureInput<'p> {
     let Some(reopen) = second_pass(&input, catalog) else { return input };
-    let find = move || reopen().map(|all| groups::infer(all, catalog)).unwrap_or_default();
+    let find = move || reopen().map_or_default(|all| groups::infer(all, catalog));
     input.topics = input.topics.with_fetch_groups(Some(FetchGroups::on_demand(find)));
     input
 }

@@ -152,7 +152,7 @@ impl<'p> LateNameCounter<'p> {
         let shown = shown_fetches.iter().filter_map(|connection| groups.get(connection));
         Missed {
             unshown_groups: shown.flat_map(ConnectionGroups::all).cloned().collect(),
-            ..verdicts.map(|verdicts| verdicts.finish(&names, &groups)).unwrap_or_default()
+            ..verdicts.map_or_default(|verdicts| verdicts.finish(&names, &groups))
         }
     }
 }

@@ -112,7 +112,7 @@ fn settings(part: &Item<'_>) -> Option<String> {
 /// `SET retention.ms=3600000`. Only `IncrementalAlterConfigs` has operations.
 fn setting(config: &Item<'_>) -> Option<String> {
     let name = shown(config.text("name")?);
-    let operation = config.code("configOperation").map(|operation| operation + " ").unwrap_or_default();
+    let operation = config.code("configOperation").map_or_default(|operation| operation + " ");
     Some(match config.get("value") {
         // The broker ignores the value.
         _ if operation == "DELETE " => format!("{operation}{name}"),
@@ -132,15 +132,15 @@ fn new_acl(acl: &Item<'_>) -> Option<String> {
 
 /// `TOPIC audit User:alice READ`.
 fn acl_filter(filter: &Item<'_>) -> Option<String> {
-    let principal = filter.text("principalFilter").map(|name| format!(" {}", shown(name))).unwrap_or_default();
+    let principal = filter.text("principalFilter").map_or_default(|name| format!(" {}", shown(name)));
     let permission = filter.code("permissionType").filter(|permission| permission != "ANY");
-    let permission = permission.map(|permission| format!(" {permission}")).unwrap_or_default();
+    let permission = permission.map_or_default(|permission| format!(" {permission}"));
     let host = from_host(filter.text("hostFilter").filter(|host| *host != b"*"));
     Some(format!("{}{permission}{principal} {}{host}", resource(filter)?, filter.code("operation")?))
 }
 
 fn from_host(host: Option<&[u8]>) -> String {
-    host.map(|host| format!(" from {}", shown(host))).unwrap_or_default()
+    host.map_or_default(|host| format!(" from {}", shown(host)))
 }
 
 struct BodyReader<'p> {

@@ -224,7 +224,7 @@ impl Reader<'_, '_, '_> {
             "RemoveTopicRecord" => change(EventType::TopicDeleted, topic(""), "was deleted"),
             "ConfigRecord" => {
                 let owner = it.text("resourceName").filter(|name| resource.is_none() && !name.is_empty());
-                let owner = owner.map(|name| format!(" for {}", shown(name))).unwrap_or_default();
+                let owner = owner.map_or_default(|name| format!(" for {}", shown(name)));
                 let setting = shown(it.text("name")?);
                 let text = match it.get("value") {
                     Some(Item::Text(value)) => format!("changed {setting}{owner} to {}", shown(value)),

@@ -41,11 +41,11 @@ impl MaskedValue<'_> {
         self.secrets.len()
     }
 
-    /// Adds the secrets to a set, as they are meant and as they are written in the value that was `sent`.
-    pub fn add_secrets_to(&self, set: &mut SecretSet, sent: &[u8]) {
+    /// Adds the secrets to a set, as they are meant and as they are written in the `unmasked` value.
+    pub fn add_secrets_to(&self, set: &mut SecretSet, unmasked: &[u8]) {
         for ConnectSecret { range, text } in self.secrets {
             set.add(text);
-            set.add(sent.get(range.clone()).unwrap_or(sent));
+            set.add(unmasked.get(range.clone()).unwrap_or(unmasked));
         }
     }
 }
