@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::fmt;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use base64::Engine;
@@ -652,7 +653,7 @@ fn is_name(member: Member<'_>) -> bool {
     !matches!(member.ty(), Type::Json | Type::Jwt) && !member.field().is_some_and(Field::is_error_text)
 }
 
-/// Whether a name is part of Kafka, so it says nothing about its users. The decoder depends on some of them.
+/// Whether a name is part of Kafka or an address, so it says nothing about its users. The decoder depends on some of them.
 fn is_public(member: Member<'_>, name: &[u8]) -> bool {
     const NAMES: [&str; 9] = [
         "PLAIN",
@@ -674,7 +675,10 @@ fn is_public(member: Member<'_>, name: &[u8]) -> bool {
             || field.path.starts_with("ApiVersionsResponse.")
             || PATHS.contains(&&*field.path)
     });
-    is_public_field || NAMES.iter().any(|public| public.as_bytes() == name)
+    // The packets have addresses too. With a name in place of one, a broker would seem to advertise another host.
+    let is_address = || name == b"localhost" || str::from_utf8(name).is_ok_and(|text| text.parse::<IpAddr>().is_ok());
+    let is_host = member.field().is_some_and(|field| &*field.name == "Host");
+    is_public_field || is_host && is_address() || NAMES.iter().any(|public| public.as_bytes() == name)
 }
 
 impl fmt::Debug for Redactor<'_> {
