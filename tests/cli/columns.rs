@@ -263,6 +263,12 @@ fn records_of_one_line_are_printed_as_they_are_and_the_others_are_counted() {
 }
 
 #[test]
+fn invisible_characters_reach_kcat_as_they_are() {
+    let capture = produced(&[json!([{"key": "k", "value": "\u{1f469}\u{200d}\u{1f4bb}"}])]);
+    assert_eq!(printed("records --fields key,value", &capture), "k\t\u{1f469}\u{200d}\u{1f4bb}\n");
+}
+
+#[test]
 fn the_last_of_two_members_with_one_name_counts() {
     let capture = produced(&[json!([{"value": r#"{"a":1,"a":2}"#}])]);
     assert_eq!(printed("records --fields value.a", &capture), "2\n");

@@ -19,7 +19,9 @@ pub(super) fn write(out: &mut Vec<u8>, row: &Row<'_, '_>, is_for_terminal: bool)
         // kcat splits a line at its first tab, so the last value may have more.
         let is_kept = |character: char| match character {
             '\t' => is_last && !is_for_terminal,
-            _ => !is_unsafe(character),
+            _ if is_for_terminal => !is_unsafe(character),
+            // Persian and emoji need invisible characters.
+            _ => !character.is_control(),
         };
         let escaped = match &cell {
             CellRef::Text(text) if !text.chars().all(is_kept) => Some(text.as_bytes()),
