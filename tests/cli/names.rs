@@ -194,7 +194,7 @@ fn the_columns_of_a_table_select_its_rows() {
         ("exchanges", "outcome!=answered", |row| row["outcome"] != "answered"),
         ("records", "aborted or client_id=old-p", |row| row["aborted"] == true || row["client_id"] == "old-p"),
         ("records", "not aborted not control", |row| row["aborted"] != true && row["control"].is_null()),
-        ("records", "aborted=null", |row| row["aborted"].is_null()),
+        ("records", "offset=null", |row| row["offset"].is_null()),
         ("batches", "size>600 records>5", |row| row["size"].as_u64() > Some(600) && row["records"].as_u64() > Some(5)),
         ("batches", "control or response.size=0", |row| row["control"] == true),
         ("batches", "request.size>0", |row| row["type"] == "request"),
@@ -217,6 +217,16 @@ fn the_columns_of_a_table_select_its_rows() {
     assert!(late.contains(&json!({"end_to_end_ms": 1686.07})));
     assert!(late.iter().all(|row| row["end_to_end_ms"].as_f64() > Some(1686.0)));
     assert!(stderr_of_usage_error(&["list", "-f", "outcome=answered", TOUR]).contains("list --exchanges"));
+    for (table, filter, expected) in [
+        ("exchanges", "outcome=answerd", "one of: answered, "),
+        ("records", "action=produce", "one of: produced, "),
+        ("records", "timestamp>2028", "such as 2028-01-01"),
+    ] {
+        assert!(
+            stderr_of_usage_error(&["export", "--table", table, "-f", filter, TOUR]).contains(expected),
+            "{filter}"
+        );
+    }
     for filter in ["not aborted", "control", "action=fetched", "value_schema=4"] {
         assert!(stderr_of_usage_error(&["list", "-f", filter, TOUR]).contains("`kafkascope records`"), "{filter}");
     }

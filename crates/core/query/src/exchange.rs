@@ -63,16 +63,28 @@ pub enum Outcome {
 }
 
 impl Outcome {
+    /// All that [`Outcome::name`] returns.
+    pub(crate) const NAMES: [&str; 7] = [
+        "answered",
+        "no response requested",
+        "response not captured",
+        "connection closed",
+        "no answer",
+        "capture ended",
+        "pending",
+    ];
+
     /// The value in tables.
     pub fn name(self) -> &'static str {
+        let [answered, not_requested, not_captured, closed, skipped, end_of_capture, pending] = Self::NAMES;
         match self {
-            Self::Answered => "answered",
-            Self::NotRequested => "no response requested",
-            Self::Unanswered(Unanswered::NotCaptured, _) => "response not captured",
-            Self::Unanswered(Unanswered::Closed, _) => "connection closed",
-            Self::Unanswered(Unanswered::Skipped, _) => "no answer",
-            Self::Unanswered(Unanswered::EndOfCapture, _) => "capture ended",
-            Self::Pending => "pending",
+            Self::Answered => answered,
+            Self::NotRequested => not_requested,
+            Self::Unanswered(Unanswered::NotCaptured, _) => not_captured,
+            Self::Unanswered(Unanswered::Closed, _) => closed,
+            Self::Unanswered(Unanswered::Skipped, _) => skipped,
+            Self::Unanswered(Unanswered::EndOfCapture, _) => end_of_capture,
+            Self::Pending => pending,
         }
     }
 

@@ -60,6 +60,8 @@ impl Role {
         }
     }
 
+    pub(crate) const ALL: [Self; 4] = [Self::Produced, Self::Fetched, Self::Replicated, Self::Snapshot];
+
     /// Whether the records pass between the nodes of a cluster.
     pub fn is_replication(self) -> bool {
         matches!(self, Self::Replicated | Self::Snapshot)

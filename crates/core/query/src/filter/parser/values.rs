@@ -1,14 +1,28 @@
 //! The values in a condition, converted to the type of their field.
 
+use std::ops::RangeInclusive;
+
 use kafkascope_base::quantity::{DURATIONS, SIZES};
 
 use super::{Parser, Token};
+use crate::batch::history::Role;
+use crate::exchange::Outcome;
 use crate::filter::comparison::Period;
 use crate::filter::field::{paths, wireshark};
 use crate::filter::value::{EXPECTED_TIMESTAMP, NULL, convert};
 use crate::filter::words::After;
 use crate::filter::{Field, FieldType, FilterError, Operator, Pattern, Source, Value, printed};
 use crate::names::TOKEN_REFUSAL;
+
+/// As milliseconds, these numbers would be in the first seconds of 1970.
+const YEARS: RangeInclusive<i64> = 1970..=2099;
+
+/// Why a field whose values are these words can't have a value.
+fn unknown_word(words: &[&str], operator: Operator, value: &Value) -> Option<String> {
+    let (Operator::Equal, Value::Text(Pattern::Exact(text))) = (operator, value) else { return None };
+    let is_known = words.iter().any(|word| word.as_bytes() == &**text);
+    (!is_known).then(|| format!("expected one of: {}", words.join(", ")))
+}
 
 impl Parser<'_> {
     /// `1..5` or `1 .. 5` in a set, if that is next. In a text, dots are just characters.
@@ -75,6 +89,9 @@ impl Parser<'_> {
                 paths::misfit(path, operator, value, self.names.catalog)
             }
             _ if ty == FieldType::Timestamp && field.source() == Source::Row => match value.1 {
+                Value::Any(_, Some(year)) | Value::Range(year, _) if YEARS.contains(year) => Some(format!(
+                    "a number is milliseconds since 1970; for the year, write a date such as {year}-01-01"
+                )),
                 Value::Time(_) | Value::Range(..) => None,
                 Value::Any(_, Some(-1)) if operator == Operator::Equal => {
                     Some(format!("a timestamp of -1 is null; write {field}=null"))
@@ -82,6 +99,8 @@ impl Parser<'_> {
                 Value::Any(_, Some(_)) if operator == Operator::Equal || operator.is_ordering() => None,
                 _ => Some(EXPECTED_TIMESTAMP.to_owned()),
             },
+            Field::Outcome => unknown_word(&Outcome::NAMES, operator, value.1),
+            Field::Action => unknown_word(&Role::ALL.map(Role::name), operator, value.1),
             _ => None,
         }
     }
