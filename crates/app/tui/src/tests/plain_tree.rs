@@ -259,7 +259,12 @@ fn deep_rows_keep_room_for_their_values() {
 fn wrong_checksum_has_both_values_below_the_panes() {
     with_ui(&root().join("tests/data/malformed/crc.pcap"), (120, 35), MONOCHROME, |ui| {
         ui.press("e");
-        ui.assert_shown(&["expected checksum 0x76a13c15 at ", ".crc, found 0x76a13c14"]);
+        ui.assert_shown(&[
+            "expected checksum 0x76a13c15 at ",
+            ".crc, found",
+            " 0x76a13c14; possibly",
+            "should be 76 a1 3c 15",
+        ]);
     });
 }
 

@@ -67,7 +67,7 @@ fn finds_faults_in_records() {
         for (from, key) in [(number - 1, "e"), (number + 1, "E")] {
             ui.press(&format!(r#": "{from}" enter {key}"#));
             assert_eq!(ui.app.list().selected(), Some(number));
-            ui.assert_shown(&["fault: expected checksum"]);
+            ui.assert_shown(&["fault (R tries repairs): expected checksum"]);
         }
     });
 }

@@ -172,7 +172,7 @@ fn empty_views_say_why() {
 fn a_field_of_records_selects_records_and_the_list_says_so() {
     with_ui(&capture("44-java-txn.pcap"), (160, 24), MONOCHROME, |ui| {
         ui.press(r#"f "control=ABORT" enter"#);
-        ui.assert_shown(&["control is a field of the table of records, not of messages; see :records"]);
+        ui.assert_shown(&["control is a field of the table of batches, not of messages; see :records"]);
         ui.press("8");
         ui.assert_shown(&["ABORT"]);
     });

@@ -63,7 +63,11 @@ fn events_lead_to_their_messages() {
     with_ui(&capture("44-java-errors-part.pcap"), (160, 40), MONOCHROME, |ui| {
         ui.press("9");
         assert!(ui.text().contains("\n! 0.478185  error "), "{}", ui.text());
-        assert!(ui.text().contains(r#""denied" got TOPIC_AUTHORIZATION_FAILED for topic "secret""#), "{}", ui.text());
+        assert!(
+            ui.text().contains(r#""denied" at 127.0.0.1 got TOPIC_AUTHORIZATION_FAILED for topic "secret""#),
+            "{}",
+            ui.text()
+        );
         ui.press("enter");
         assert!(ui.app.views().opened.is_some(), "{}", ui.text());
     });
