@@ -347,7 +347,7 @@ fn end_of(summary: &Summary) -> End {
     if summary.input_errors > 0 {
         return End::Damaged;
     }
-    if !summary.missed.is_empty() { End::Partial } else { End::Done }
+    if summary.missed.is_empty() { End::Done } else { End::Partial }
 }
 
 /// Copies the streams if the command reads them ahead. Also returns the damage that was found by that.
