@@ -196,7 +196,7 @@ fn the_columns_of_a_table_select_its_rows() {
         ("records", "not aborted not control", |row| row["aborted"] != true && row["control"].is_null()),
         ("records", "offset=null", |row| row["offset"].is_null()),
         ("batches", "size>600 records>5", |row| row["size"].as_u64() > Some(600) && row["records"].as_u64() > Some(5)),
-        ("batches", "control or response.size=0", |row| row["control"] == true),
+        ("batches", "transactional or response.size=0", |row| row["transactional"] == true),
         ("batches", "request.size>0", |row| row["type"] == "request"),
         ("exchanges", "outcome!=answered or api=Fetch", |row| row["outcome"] != "answered" || row["api"] == "Fetch"),
         ("fields", "api=Produce (offset=4 or path=body.acks)", |row| {

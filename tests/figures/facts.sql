@@ -274,7 +274,7 @@ WITH asked AS (
 )
 SELECT answers.* EXCLUDE (part, batches), is_follower, reads_committed, fetch_offset,
     number(part, 'highWatermark') AS high_watermark, number(part, 'lastStableOffset') AS last_stable_offset,
-    number(part, 'logStartOffset') AS log_start_offset, json_extract(part, '$.acquiredRecords[*]') AS acquired,
+    number(part, 'logStartOffset') AS log_start_offset, json_extract(part, '$.acquiredRecords[*]') AS spans,
     if(number(batches[1], 'magic') = 2, number(batches[1], 'baseOffset'), number(batches[1], '$.records[0].offset'))
         AS first_offset,
     coalesce(text(batches[1], '_isTransactional') = 'true', false) AS begins_in_transaction,
@@ -294,7 +294,7 @@ SELECT fetches.message, fetches.connection, client, cluster, fetches.topic, fetc
 FROM records JOIN fetches
     ON (records.message, records.topic, records.partition) = (fetches.message, topic_or_id, fetches.partition)
 WHERE NOT is_follower AND NOT is_partial AND (api = 'Fetch'
-    OR len([span FOR span IN acquired IF "offset" BETWEEN number(span, 'firstOffset')
+    OR len([span FOR span IN spans IF "offset" BETWEEN number(span, 'firstOffset')
         AND number(span, 'lastOffset')]) > 0)
 QUALIFY "offset" >= coalesce(fetch_offset, 0);
 
