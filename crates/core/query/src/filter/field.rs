@@ -132,7 +132,7 @@ impl FieldInfo {
     }
 
     /// The field as one of its names has it: the name of a form replaces the main name and the type.
-    fn named(&self, name: &str) -> Option<Self> {
+    pub fn named(&self, name: &str) -> Option<Self> {
         let has_name = |names: &[&str]| names.iter().any(|own| own.eq_ignore_ascii_case(name));
         if has_name(&[self.name]) || has_name(self.also) || has_name(self.headings) {
             return Some(self.clone());

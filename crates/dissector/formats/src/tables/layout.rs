@@ -2,7 +2,7 @@
 
 use kafkascope_document::ColumnType;
 use kafkascope_protocol::protocol::{Catalog, Side};
-use kafkascope_query::filter::{self, Extent, Field, FieldType, find_field, find_field_in, lookup, record};
+use kafkascope_query::filter::{self, Extent, FIELDS, Field, FieldType, find_field, find_field_in, lookup, record};
 
 use super::added::{Added, InRecord};
 use super::column::{Column, Source, column_type};
@@ -82,7 +82,8 @@ impl TableLayout {
 
     /// Whether it has a column with the field `group`.
     pub fn shows_groups(&self) -> bool {
-        let is_group = |name: &str| find_field(name).is_some_and(|info| info.field == Field::Group);
+        let group = FIELDS.iter().find(|info| info.field == Field::Group);
+        let is_group = |name: &str| group.is_some_and(|info| info.named(name).is_some());
         self.fields.as_ref().is_some_and(FieldColumns::shows_groups)
             || self.columns.iter().any(|column| matches!(column.source, Source::Row(_)) && is_group(&column.name))
     }
