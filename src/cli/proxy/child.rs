@@ -35,11 +35,11 @@ mod imp {
     use std::time::Duration;
     use std::{mem, thread};
 
-    use kafkascope_os::signals::{ignores_hangup, take_over};
+    use kafkascope_os::signals::{ending, take_over};
     use nix::libc::siginfo_t;
     use nix::sys::signal::{Signal, kill};
     use nix::unistd::{Pid, getpgid, getpgrp};
-    use signal_hook::consts::{SIGALRM, SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXFSZ};
+    use signal_hook::consts::{SIGALRM, SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXFSZ};
     use signal_hook::iterator::SignalsInfo;
     use signal_hook::iterator::exfiltrator::WithRawSiginfo;
 
@@ -53,10 +53,11 @@ mod imp {
 
     impl Signals {
         pub(in crate::cli::proxy) fn catch() -> io::Result<Self> {
-            let hangup = (ignores_hangup() == Some(false)).then_some(SIGHUP);
-            let signals = [SIGALRM, SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXFSZ];
-            let signals: Vec<i32> = signals.into_iter().chain(hangup).collect();
-            let caught = SignalsInfo::new(&signals)?;
+            let usual = [SIGALRM, SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXFSZ];
+            let caught = SignalsInfo::new(usual)?;
+            // Debuggers reserve some.
+            let others = ending().into_iter().filter(|signal| caught.add_signal(*signal).is_ok());
+            let signals: Vec<i32> = usual.into_iter().chain(others).collect();
             take_over(&signals);
             Ok(Self(caught))
         }

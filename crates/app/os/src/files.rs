@@ -254,6 +254,7 @@ impl Output {
         let mode = if readers == Readers::Owner || existing.is_some() { 0o600 } else { 0o666 };
         #[cfg(unix)]
         builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(mode));
+        signals::protect_temporary_files();
         // Locked, so that a signal can't end the process between the two steps.
         let mut names = temporary();
         let (file, temporary_path) = builder.tempfile_in(folder_of(&target))?.into_parts();

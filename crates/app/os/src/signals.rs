@@ -80,20 +80,24 @@ fn is_process_one() -> bool {
     cfg!(unix) && std::process::id() == 1
 }
 
+pub(crate) use self::imp::protect_temporary_files;
 #[cfg(unix)]
-pub use self::imp::{ignores_hangup, prepare_process_one, take_over};
+pub use self::imp::{ending, ignores_hangup, prepare_process_one, take_over};
 
 #[cfg(unix)]
 mod imp {
     use std::io;
     use std::process::Command;
     use std::sync::atomic::{AtomicBool, Ordering};
-    use std::sync::{Arc, OnceLock};
-    use std::thread::sleep;
+    use std::sync::{Arc, Mutex, Once, OnceLock};
+    use std::thread::{Builder, sleep};
     use std::time::{Duration, Instant};
 
-    use kafkascope_base::threads;
-    use signal_hook::consts::{SIGALRM, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXCPU, SIGXFSZ};
+    use kafkascope_base::threads::{self, lock};
+    use signal_hook::consts::{
+        SIGABRT, SIGALRM, SIGHUP, SIGINT, SIGPROF, SIGQUIT, SIGSYS, SIGTERM, SIGTRAP, SIGUSR1, SIGUSR2, SIGVTALRM,
+        SIGXCPU, SIGXFSZ,
+    };
     use signal_hook::flag;
     use signal_hook::iterator::Signals;
 
@@ -104,6 +108,47 @@ mod imp {
 
     /// For process 1: the signals that end other processes, and whether each still ends this one.
     static FATAL: OnceLock<Vec<(i32, Arc<AtomicBool>)>> = OnceLock::new();
+
+    /// The signals whose handlers clean up themselves.
+    static TAKEN_OVER: Mutex<Vec<i32>> = Mutex::new(Vec::new());
+
+    /// The signals that end this process unless it handles them. Those of crashes can't be handled.
+    pub fn ending() -> Vec<i32> {
+        let mut signals = vec![SIGINT, SIGTERM, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGXCPU];
+        signals.extend([SIGABRT, SIGTRAP, SIGSYS]);
+        #[cfg(target_os = "linux")]
+        {
+            use nix::libc::{SIGIO, SIGPWR, SIGRTMAX, SIGRTMIN, SIGSTKFLT};
+            signals.extend([SIGIO, SIGPWR, SIGSTKFLT].into_iter().chain(SIGRTMIN()..=SIGRTMAX()));
+        }
+        signals.retain(|signal| status_ignores(*signal) != Some(true));
+        signals.extend((ignores_hangup() == Some(false)).then_some(SIGHUP));
+        signals
+    }
+
+    /// From now on, a signal that nothing has [taken over](take_over) removes the temporary files before it ends the process.
+    pub(crate) fn protect_temporary_files() {
+        static STARTED: Once = Once::new();
+        STARTED.call_once(|| {
+            // Without this, a signal only leaves a file, which is no reason not to write it.
+            let Ok(mut signals) = Signals::new([SIGXFSZ]) else { return };
+            let handle = signals.handle();
+            let receive = move || {
+                // With a handler, exceeding `ulimit -f` is an error of the write.
+                let is_fatal = |signal: &i32| *signal != SIGXFSZ && !lock(&TAKEN_OVER).contains(signal);
+                if let Some(signal) = signals.forever().find(is_fatal) {
+                    crate::files::remove_unpublished();
+                    crate::progress::remove();
+                    die_of(signal);
+                }
+            };
+            if Builder::new().spawn(receive).is_ok() {
+                // Debuggers reserve some.
+                let handled: Vec<i32> = ending().into_iter().filter(|it| handle.add_signal(*it).is_ok()).collect();
+                spare_process_one(&handled);
+            }
+        });
+    }
 
     /// Lets signals end process 1 like any other, until a handler [takes them over](take_over). Call it first.
     pub fn prepare_process_one() {
@@ -122,6 +167,11 @@ mod imp {
 
     /// Says that these signals have just got a handler.
     pub fn take_over(signals: &[i32]) {
+        lock(&TAKEN_OVER).extend(signals);
+        spare_process_one(signals);
+    }
+
+    fn spare_process_one(signals: &[i32]) {
         for (_, is_fatal) in FATAL.get().into_iter().flatten().filter(|(signal, _)| signals.contains(signal)) {
             is_fatal.store(false, Ordering::SeqCst);
         }
@@ -153,7 +203,7 @@ mod imp {
 
     /// Whether the process runs under `nohup`, which a handler would undo. Asking `sigaction` would need unsafe code.
     pub fn ignores_hangup() -> Option<bool> {
-        status_ignores_hangup().or_else(child_ignores_hangup)
+        status_ignores(SIGHUP).or_else(child_ignores_hangup)
     }
 
     /// For systems without `/proc`: a child inherits that a signal is ignored, and then survives it.
@@ -162,10 +212,13 @@ mod imp {
         Some(output.status.success())
     }
 
-    fn status_ignores_hangup() -> Option<bool> {
-        let status = std::fs::read_to_string("/proc/self/status").ok()?;
-        let mask = status.split_once("SigIgn:")?.1.split_whitespace().next()?;
-        Some(u128::from_str_radix(mask, 16).ok()? & 1 << (SIGHUP - 1) != 0)
+    fn status_ignores(signal: i32) -> Option<bool> {
+        static IGNORED: OnceLock<Option<u128>> = OnceLock::new();
+        let read = || {
+            let status = std::fs::read_to_string("/proc/self/status").ok()?;
+            u128::from_str_radix(status.split_once("SigIgn:")?.1.split_whitespace().next()?, 16).ok()
+        };
+        IGNORED.get_or_init(read).map(|mask| mask & 1 << (signal - 1) != 0)
     }
 
     fn end(signal: i32, signals: &mut Signals, clean_up: fn()) {
@@ -193,6 +246,8 @@ mod imp {
 
     use signal_hook::consts::{SIGINT, SIGTERM};
     use signal_hook::flag;
+
+    pub(crate) fn protect_temporary_files() {}
 
     pub(super) fn listen(stop: Option<Arc<AtomicBool>>, _: fn()) -> io::Result<()> {
         let Some(stop) = stop else { return Ok(()) };
