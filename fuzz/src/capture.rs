@@ -11,6 +11,7 @@ use kafkascope_query::summary::Summarizer;
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::capture::{CaptureReader, Captures, PipeFilter, Reread};
 use kafkascope_traffic::conversation::{Message, MessageReader, MessageSink, Options};
+use kafkascope_traffic::stream::OpenHellos;
 
 use super::frame::{Way, check};
 use super::{check_json, check_text};
@@ -36,7 +37,7 @@ pub fn run(data: &[u8]) {
     // Without any secret, connections whose handshake wasn't captured would be rejected immediately.
     session.learn(format!("CLIENT_TRAFFIC_SECRET_0 {} {}", "00".repeat(32), "5a".repeat(48)).as_bytes());
     let (mut packets, mut errors) = (0, 0);
-    let mut last_number = 0;
+    let (mut last_number, mut hellos) = (0, OpenHellos::default());
     loop {
         match reader.next() {
             Ok(Some(packet)) => {
@@ -44,6 +45,7 @@ pub fn run(data: &[u8]) {
                 assert!(packet.number > last_number);
                 last_number = packet.number;
                 session.packet(&packet);
+                assert!(hellos.packet(&packet).is_none_or(|line| hellos.lines().contains(&line)));
             }
             Ok(None) => break,
             Err(error) => {

@@ -16,28 +16,26 @@ mod findings;
 mod items;
 mod records;
 
+use std::io;
 use std::num::NonZeroUsize;
-use std::sync::Arc;
 use std::thread::available_parallelism;
 
-use kafkascope_pipeline::{CaptureInput, Input, Renderer, Rows, Unit};
+use kafkascope_pipeline::{Input, Renderer, Rows, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, MessageLayout};
 use kafkascope_protocol::protocol::Plan;
 use kafkascope_protocol::select::TopicIdReader;
-use kafkascope_query::filter::{Filter, Matcher, Source};
+use kafkascope_query::filter::{Filter, Source};
 use kafkascope_query::zone::Zone;
 use kafkascope_report::findings::Only;
-use kafkascope_report::inference;
+use kafkascope_report::preparation::Preparation;
 use kafkascope_traffic::capture::{Captures, Damage, Reread};
 use kafkascope_traffic::conversation::{self, Options};
 use kafkascope_traffic::stream::KeyLog;
-use kafkascope_traffic::topic_sources::MAX_AHEAD;
 
 pub use self::exchange::{Violations, check_exchange};
 pub use self::findings::{Finding, Report, Severity};
 use self::items::{Item, Items};
 pub use self::records::{Record, Records, Role};
-use super::capture::topic_names;
 use super::{Capture, CapturedMessage, Error, RecordSchemas, SCHEMAS};
 
 impl Capture {
@@ -45,7 +43,7 @@ impl Capture {
     /// Times without an offset are in UTC.
     ///
     /// A capture [from a reader](Capture::from_reader) may name a topic after its first messages. Then [`Capture::missing`] and
-    /// [`Records::missing`] count those that a filter on topics couldn't judge. [`Capture::analyze`] makes a temporary copy instead.
+    /// [`Records::missing`] count those that a filter on topics couldn't judge.
     ///
     /// ```
     /// let capture = kafkascope::Capture::open("captures/tour.pcapng")?;
@@ -101,6 +99,9 @@ impl Capture {
     /// Reads the whole capture, and returns the findings of `kafkascope check` and the description of
     /// `kafkascope describe`. The thresholds are the defaults; no settings file is read.
     ///
+    /// A capture [from a reader](Capture::from_reader) gives the result of its file, because up to 1 GiB of it is first copied to
+    /// a temporary file without a name. Beyond that, [`Report::remarks`] counts the messages for which a name came too late.
+    ///
     /// ```
     /// let report = kafkascope::Capture::open("captures/tour.pcapng")?.analyze()?;
     /// assert!(report.findings.iter().any(|finding| finding.name == "authorization-failed"));
@@ -116,10 +117,7 @@ impl Capture {
         self.check_unread()?;
         let mut question = self.take_question();
         check_for_messages(question.filter.as_ref())?;
-        // Any later message of a stream may show a topic or a group that the filter asks for.
-        if question.filter.as_ref().is_some_and(Filter::needs_inferences) {
-            (question.captures, question.early_damage) = question.captures.into_copies(Reread::No, u64::MAX)?;
-        }
+        question.prints_at_end = true;
         Report::new(question, &Only::default())
     }
 
@@ -148,7 +146,7 @@ impl Capture {
             keys: self.keys.take().unwrap_or_default(),
             schemas: self.schemas.clone().unwrap_or_default(),
             filter: self.filter.clone(),
-            early_damage: Vec::new(),
+            prints_at_end: false,
         }
     }
 }
@@ -177,8 +175,8 @@ struct Question {
     keys: KeyLog,
     schemas: RecordSchemas,
     filter: Option<Filter>,
-    /// Damage that was found while the captures were copied.
-    early_damage: Vec<Damage>,
+    /// The answer can wait for the end of a stream.
+    prints_at_end: bool,
 }
 
 impl Question {
@@ -186,28 +184,16 @@ impl Question {
     fn ask<T>(
         self,
         on_damage: impl FnMut(&Damage) + 'static,
-        read: impl for<'p> FnOnce(Input<'_, 'p>, DecodeOptions<'p>) -> T,
-    ) -> T {
-        let Self { mut captures, options, keys, schemas, mut filter, mut early_damage } = self;
+        read: impl for<'p> FnOnce(Input<'_, 'p>, DecodeOptions<'p>) -> io::Result<T>,
+    ) -> io::Result<T> {
+        let Self { captures, options: conversation, keys, schemas, filter, prints_at_end } = self;
         let decoding = DecodeOptions { decoders: Some(&schemas.0), ..DecodeOptions::new(&SCHEMAS) };
-        early_damage.extend(std::iter::from_fn(|| captures.peek_time().err()));
-        if let (Some(filter), Ok(Some(first))) = (&mut filter, captures.peek_time()) {
-            filter.resolve_times(first, &|time| Some(captures.opener()?()?.reaches(time)));
-        }
-        let look_ahead = if filter.as_ref().is_some_and(Filter::needs_inferences) { u64::MAX } else { MAX_AHEAD };
-        let input = CaptureInput {
-            topics: topic_names(&captures, &keys, look_ahead),
-            options,
-            keys,
-            filter: filter.map(|filter| Matcher::new(Arc::new(filter), decoding)),
-            jobs: available_parallelism().unwrap_or(NonZeroUsize::MIN),
-            batch_outcomes: Some(kafkascope_models::batch_outcomes::new),
-            early_damage,
-            on_damage: Box::new(on_damage),
-            ..CaptureInput::new(captures, &SCHEMAS)
-        };
-        let shows_groups = false;
-        read(Input::Captures(Box::new(inference::prepare(input, &SCHEMAS, shows_groups))), decoding)
+        let jobs = available_parallelism().unwrap_or(NonZeroUsize::MIN);
+        let preparation =
+            Preparation { conversation, keys, jobs, filter, prints_at_end, ..Preparation::new(&SCHEMAS, decoding) };
+        let mut input = preparation.messages(preparation.copy_streams(captures, Reread::No).map_err(io::Error::other)?);
+        input.on_damage = Box::new(on_damage);
+        read(Input::Captures(Box::new(input)), decoding)
     }
 }
 

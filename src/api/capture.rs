@@ -207,7 +207,7 @@ impl Capture {
     fn advance(&mut self) -> Result<(), Error> {
         if let Some(keys) = self.keys.take() {
             if !std::mem::replace(&mut self.has_started, true) {
-                let topics = topic_names(&self.reading.captures, &keys, topic_sources::MAX_AHEAD);
+                let topics = topic_names(&self.reading.captures, &keys);
                 self.reading.messages.use_topics(&topics);
             }
             self.reading.messages.use_keys(keys);
@@ -254,9 +254,9 @@ impl fmt::Debug for Capture {
 }
 
 /// The names of topics that are stored in captures, or that the messages in their first `limit` bytes have.
-pub(super) fn topic_names(captures: &Captures, keys: &KeyLog, limit: u64) -> TopicNames {
+fn topic_names(captures: &Captures, keys: &KeyLog) -> TopicNames {
     let stored = topic_sources::stored(captures);
-    topic_sources::looking_ahead(&stored, captures, &SCHEMAS, &Options::default(), keys, limit)
+    topic_sources::looking_ahead(&stored, captures, &SCHEMAS, &Options::default(), keys, topic_sources::MAX_AHEAD)
 }
 
 impl Iterator for Capture {

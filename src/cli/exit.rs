@@ -15,7 +15,7 @@ pub(super) enum End {
     Found,
     /// An input is damaged or truncated; everything readable was processed.
     Damaged,
-    /// A filter has judged messages of a stream before their topics had names.
+    /// Messages of a stream went by before a name or a cluster was known that the result depends on.
     Partial,
     /// A signal ended the terminal UI, or the command of a proxy.
     Signal(i32),

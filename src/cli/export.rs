@@ -4,6 +4,7 @@ use anyhow::{Context as _, bail};
 use kafkascope_formats::exchanges;
 use kafkascope_formats::json_document::JsonDocument;
 use kafkascope_formats::tables::{self, Precedence, Table, TableFormat, TableLayout};
+use kafkascope_report::preparation::Selected;
 
 use super::args::{ExportArgs, ExportFormat};
 use super::context::Context;
@@ -66,13 +67,17 @@ pub(super) fn choose(
 
 pub(super) fn table_printer(layout: TableLayout) -> Printer {
     let traits = FormatTraits {
-        has_exchanges: layout.table == Table::Exchanges,
-        selects_records: layout.table.has_records(),
+        selected: match layout.table {
+            Table::Exchanges => Selected::Exchanges,
+            Table::Batches => Selected::Batches,
+            Table::Records => Selected::Records,
+            Table::Messages | Table::Fields => Selected::Messages,
+        },
         is_whole: layout.format.file_type().is_binary(),
         shows_groups: layout.shows_groups(),
         ..FormatTraits::default()
     };
-    let write = if traits.has_exchanges { exchanges::write_table } else { tables::write };
+    let write = if layout.table == Table::Exchanges { exchanges::write_table } else { tables::write };
     Printer::new(traits, move |input, options, out| write(input, layout.clone(), options, out))
 }
 

@@ -15,13 +15,14 @@ use kafkascope_pipeline::Numbers;
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::Filter;
+use kafkascope_report::preparation::Preparation;
 use kafkascope_traffic::capture::{
     CaptureError, Captures, InputDescription, OpenError, OpenOptions, Opened, OtherContent, PipeFilter, Reread,
-    open_input,
+    StreamLimit, open_input,
 };
 use kafkascope_traffic::conversation;
 use kafkascope_traffic::stream::KeyLog;
-use kafkascope_traffic::topic_sources::{self, Pairs};
+use kafkascope_traffic::topic_sources::Pairs;
 use kafkascope_tui::TopicBrokers;
 
 use super::args::InterfaceArgs;
@@ -51,6 +52,8 @@ pub(super) struct Input {
     pub(super) filter: Option<Filter>,
     pub(super) filter_options: FilterOptions,
     pub(super) count: Option<u64>,
+    /// Where `--to`, `--packet` and otherwise `-m` end a stream.
+    pub(super) limit: StreamLimit,
     /// The options behind `filter` and `count`, as reports quote them.
     pub(super) selecting_options: Vec<String>,
 
@@ -84,7 +87,10 @@ impl Input {
         stop: Arc<AtomicBool>,
     ) -> Result<Captures, OpenError> {
         match open_input(files, &OpenOptions { follow: self.follow, reread, stop, pipe_filter: self.pipe_filter() })? {
-            Opened::Captures(captures) => Ok(*captures),
+            Opened::Captures(mut captures) => {
+                captures.end_at(self.limit.clone());
+                Ok(*captures)
+            }
             Opened::Other { refusal, .. } => Err(refusal),
         }
     }
@@ -101,7 +107,7 @@ impl Input {
 
     /// Reads the key logs. Clients create them, so that of `SSLKEYLOGFILE` and those for live traffic need not
     /// exist yet.
-    pub(super) fn keys_for(&self, files: &[PathBuf]) -> anyhow::Result<KeyLog> {
+    fn keys_for(&self, files: &[PathBuf]) -> anyhow::Result<KeyLog> {
         // Interfaces and proxies have no files.
         let may_be_live = || files.is_empty() || !InputDescription::before_opening(files, self.follow).can_look_ahead();
         let mut keys = KeyLog::default();
@@ -168,10 +174,20 @@ impl Input {
         self.topics.given(self.catalog, &self.conversation, keys)
     }
 
-    /// The topic names of `--topics`, of the settings and of the captures.
-    /// If a broker is asked again later, its new names are added.
-    pub(super) fn known_topics(&self, keys: &KeyLog, captures: &Captures) -> anyhow::Result<TopicNames> {
-        Ok(topic_sources::known(captures, self.given_topics(keys)?, self.topics.brokers().late_names()))
+    /// What the options say about reading these files. This reads the key logs and the names of topics.
+    pub(super) fn preparation(&self, files: &[PathBuf]) -> anyhow::Result<Preparation<'static>> {
+        let keys = self.keys_for(files)?;
+        Ok(Preparation {
+            conversation: self.conversation.clone(),
+            given_topics: self.given_topics(&keys)?.clone(),
+            late_topics: self.topics.brokers().late_names().clone(),
+            keys,
+            jobs: self.jobs,
+            filter: self.filter.clone(),
+            numbers: self.numbers.clone(),
+            count: self.count,
+            ..Preparation::new(self.catalog, self.decoding)
+        })
     }
 
     /// Reads the settings file.

@@ -1,6 +1,7 @@
 //! Opens a network interface for `live`, and for the commands that get `-i` in place of a file.
 
 mod hints;
+mod pipe;
 
 use kafkascope_base::units::plural;
 use kafkascope_live::{Place, Stop};
@@ -9,12 +10,18 @@ use kafkascope_tui::Subject;
 use super::args::{InterfaceArgs, LimitArgs};
 use super::context::Context;
 use super::exit::End;
-use super::session::{Control, Session, Source, Totals, start_limit};
+use super::session::{Control, Origin, Session, Source, Totals, start_limit};
 use super::terminal::log;
 
 /// Captures until a limit is reached, or the user ends the session.
 pub(super) fn capture(interface: &InterfaceArgs, session: Session<'_>, context: &Context) -> anyhow::Result<End> {
-    let options = interface.options();
+    let mut options = interface.options();
+    if !interface.is_elsewhere() {
+        if kafkascope_live::is_pipe(&options.interface) {
+            return pipe::capture(interface, session, context);
+        }
+        options.interface = kafkascope_live::interface_with_number(&options.interface).unwrap_or(options.interface);
+    }
     let explain = |error| hints::explain(error, &options, &context.input);
     // `ssh` may ask questions, so this precedes the terminal UI.
     let note = |text: &str| context.terminal.note(text);
@@ -22,8 +29,7 @@ pub(super) fn capture(interface: &InterfaceArgs, session: Session<'_>, context: 
     let source = Source {
         duration: interface.limits.duration,
         buffer: (interface.buffer as usize) << 20,
-        // Packets from another host may be late because of the network.
-        may_give_up: interface.ssh.is_none(),
+        origin: if interface.ssh.is_none() { Origin::LocalInterface } else { Origin::RemoteInterface },
         clock: place.clock(),
     };
 
@@ -39,7 +45,7 @@ pub(super) fn capture(interface: &InterfaceArgs, session: Session<'_>, context: 
             live.mask(&login);
         }
         if let Some(recording) = &recording {
-            live.record(recording.start(context)?);
+            live.record(recording.start(context)?, &options);
         }
         if has_notes && !live.is_stopped() {
             // A program that reads the summary may expect nothing else from a capture without problems.

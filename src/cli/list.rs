@@ -9,6 +9,7 @@ use kafkascope_formats::tables::{Precedence, Table, TableFormat, TableLayout};
 use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_query::filter::Field;
 use kafkascope_report::events;
+use kafkascope_report::preparation::Selected;
 
 use super::args::{ListArgs, RecordsArgs};
 use super::context::Context;
@@ -21,11 +22,14 @@ pub(super) fn printer(arguments: &ListArgs, context: &Context) -> anyhow::Result
         return folded(arguments, context);
     }
     if arguments.events {
-        return match arguments.format.unwrap_or_default() {
-            ListFormat::Text => Ok(Printer::browsed(&events::FORMAT)),
-            ListFormat::Ndjson => Ok(Printer::browsed(&events::NDJSON)),
+        let mut printer = match arguments.format.unwrap_or_default() {
+            ListFormat::Text => Printer::browsed(&events::FORMAT),
+            ListFormat::Ndjson => Printer::browsed(&events::NDJSON),
             ListFormat::Csv => bail!("--events has no CSV; use --format ndjson"),
         };
+        // Whoever follows a file wants to see them as they happen.
+        printer.traits.is_report = !context.input.follow;
+        return Ok(printer);
     }
     let format = match arguments.format.unwrap_or_default() {
         ListFormat::Text => return lines(arguments, context),
@@ -47,7 +51,7 @@ fn folded(arguments: &ListArgs, context: &Context) -> anyhow::Result<Printer> {
         }
     };
     let traits = FormatTraits {
-        has_exchanges: true,
+        selected: Selected::Exchanges,
         is_whole: true,
         // --count is for a quick look, and the inference needs all messages. A field may have been chosen for the id.
         wants_inferred_names: context.input.count.is_none() && columns.is_none(),
@@ -91,6 +95,6 @@ pub(super) fn records(arguments: &RecordsArgs, context: &Context) -> anyhow::Res
     };
     let layout = chosen.map(choose).transpose()?;
     let shows_groups = layout.as_ref().is_some_and(TableLayout::shows_groups);
-    let traits = FormatTraits { selects_records: true, shows_groups, ..FormatTraits::browsed() };
+    let traits = FormatTraits { selected: Selected::Records, shows_groups, ..FormatTraits::browsed() };
     Ok(Printer::new(traits, move |input, options, out| records::write(input, format, layout.clone(), options, out)))
 }

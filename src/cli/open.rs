@@ -194,6 +194,7 @@ fn options(subject: Subject, context: &Context) -> anyhow::Result<tui::Options> 
             has_host_names: input.has_host_names,
             hints: hints(context),
             count: count(input)?,
+            limit: input.limit.clone(),
         },
         decoding: input.decoding,
         colored: context.output.style.color != Color::Never,

@@ -4,23 +4,19 @@
 
 use std::io::{self, Write};
 use std::num::NonZeroUsize;
-use std::sync::atomic::AtomicBool;
 
 use anyhow::bail;
 use kafkascope_base::units::counted;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::packets::list::PacketList;
 use kafkascope_formats::packets::tree;
-use kafkascope_index::matching::matching;
 use kafkascope_index::packets::{DecodedPacket, PacketDissector, PacketRow, PacketSelection};
-use kafkascope_index::{IndexError, Indexer, MessageIndex};
+use kafkascope_index::{IndexError, MessageIndex};
 use kafkascope_os::signals;
 use kafkascope_pipeline::{Numbers, Summary, fill_in_order};
 use kafkascope_query::filter::Filter;
-use kafkascope_report::inference;
+use kafkascope_report::preparation::{Indexed, Preparation, Selected};
 use kafkascope_traffic::capture::{Captures, Reread};
-use kafkascope_traffic::stream::KeyLog;
-use kafkascope_traffic::topic_sources::learning_brokers_on_demand;
 
 use super::args::{PacketsArgs, ShowArgs};
 use super::context::Context;
@@ -28,7 +24,7 @@ use super::exit::End;
 use super::formats::ShowFormat;
 use super::reading::{Amend, Reader};
 use super::terminal::log;
-use super::{interruption, reading, summary};
+use super::{reading, summary};
 
 /// Packets that are selected and read at once.
 const CHUNK: usize = 8192;
@@ -149,50 +145,40 @@ fn run(numbers: &[Numbers], context: &Context, write: WritePackets<'_>) -> anyho
     if input.follow {
         bail!("packets are printed from a complete capture; to follow one, use `kafkascope open --follow`");
     }
-    let keys = input.keys()?;
-    input.given_topics(&keys)?;
-    let read = |captures, amend: Amend<'_>| print(captures, keys, numbers, write, amend, context);
-    Reader { reread: Reread::Yes, waits_for_end: true, read: Box::new(read) }.run(context)
+    let (numbers, selected) = (numbers.to_vec(), Selected::Packets);
+    let preparation = Preparation { numbers, selected, prints_at_end: true, ..input.preparation(&input.files)? };
+    let waits_for_end = reading::waits_for_end(&preparation, context);
+    let read = |captures, amend: Amend<'_>| print(captures, &preparation, write, amend, context);
+    Reader { reread: Reread::Yes, waits_for_end, read: Box::new(read) }.run(context)
 }
 
 /// Indexes the captures, and writes the selected packets.
 fn print(
     captures: Captures,
-    keys: KeyLog,
-    numbers: &[Numbers],
+    preparation: &Preparation<'static>,
     write: WritePackets<'_>,
     amend: Amend<'_>,
     context: &Context,
 ) -> anyhow::Result<End> {
-    let input = &context.input;
-    let filter = input.filter.clone();
+    let (input, Preparation { filter, numbers, keys, .. }) = (&context.input, preparation);
     if let Some(note) = filter.as_ref().and_then(Filter::note) {
         context.terminal.note(&note);
     }
     let options = context.output.style.format_options(input.decoding);
-    let topics = input.known_topics(&keys, &captures)?;
-    let topics = learning_brokers_on_demand(&topics, &captures, input.catalog, &input.conversation, &keys);
     let mut output = context.output.open()?;
 
+    let captures = reading::copy_streams(captures, preparation, Reread::Yes, context)?;
     let has_keys = keys.has_sources();
-    let progress = context.terminal.progress(reading::progress_text(&captures, &keys));
-    let index = MessageIndex::new(options.decoding.catalog).with_jobs(Some(input.jobs));
-    let indexer = Indexer::new(&index, captures, input.conversation.clone());
-    indexer.with_keys(keys).with_topics(&topics).run(&AtomicBool::new(false));
-    interruption::end_of_input();
-    if let Some(filter) = &filter {
-        inference::prepare_index(&index, filter, &AtomicBool::new(false));
-    }
-    let mut counting = filter.clone();
-    let omissions = counting.as_mut().map(Filter::count_omissions);
-    let matches = counting.map(|filter| matching(&index, options.decoding, filter)).unwrap_or_default();
+    let progress = context.terminal.progress(reading::progress_text(&captures, keys));
+    let Indexed { index, matches, omissions } = preparation.index(captures);
     drop(progress);
     let (status, count) = (index.status(), index.packet_count());
     for error in &status.errors {
         log(error);
     }
 
-    let selection = filter.as_ref().map(|filter| PacketSelection::Filter { filter, matches: &matches });
+    let selection =
+        filter.as_ref().zip(matches.as_deref()).map(|(filter, matches)| PacketSelection::Filter { filter, matches });
     let is_named = |number: &u64| numbers.is_empty() || numbers.iter().any(|range| range.contains(*number));
     let (limit, mut written) = (input.count.unwrap_or(u64::MAX), 0);
     let mut selected = (1..=count).step_by(CHUNK).map_while(|first| {
@@ -207,7 +193,6 @@ fn print(
 
     let _complete = signals::defer();
     let is_json = context.output.style.has_json_summary;
-    let omissions = omissions.map(|omissions| omissions.read()).unwrap_or_default();
     let mut totals = Summary { omissions, faulty: status.faulty, ..status.summary() };
     amend(&mut totals);
     let text = if is_json { None } else { summary::text(&totals, has_keys) };

@@ -24,7 +24,7 @@ use super::args::ProxyArgs;
 use super::context::Context;
 use super::exit::{self, End};
 use super::recording::DEFAULT_BACKLOG;
-use super::session::{Control, Session, Source};
+use super::session::{Control, Origin, Session, Source};
 use super::terminal::log;
 
 pub(super) fn run(arguments: &ProxyArgs, context: &mut Context) -> anyhow::Result<End> {
@@ -81,8 +81,12 @@ fn serve(arguments: &ProxyArgs, config: ClientConfig, context: &Context) -> anyh
     process::raise_file_limit();
     let Started { proxy, tap, mut feed, mut warnings, readiness } = start(arguments, config, context)?;
     process::lower_priority();
-    let source =
-        Source { duration: arguments.limits.duration, buffer: DEFAULT_BACKLOG, may_give_up: false, clock: tap.clock() };
+    let source = Source {
+        duration: arguments.limits.duration,
+        buffer: DEFAULT_BACKLOG,
+        origin: Origin::Proxy,
+        clock: tap.clock(),
+    };
     let mut recording = session.recording();
     if let Some(recording) = &recording {
         recording.proxy_notes.get_or_init(|| tap.notes());

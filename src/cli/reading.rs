@@ -1,28 +1,27 @@
 //! Opens the input of a command that prints, and writes its messages.
 
 use std::io::{self, Write as _};
-use std::path::Path;
-use std::sync::Arc;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
 use anyhow::bail;
+use kafkascope_base::units;
 use kafkascope_formats::format::{Format, FormatOptions};
 use kafkascope_formats::tls_notes::searching;
 use kafkascope_live::RecordingError;
 use kafkascope_os::{progress, signals};
-use kafkascope_pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
-use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
-use kafkascope_protocol::protocol::Catalog;
+use kafkascope_pipeline::{Input, Numbers, Summary};
+use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::values::Patience;
 use kafkascope_query::filter::{Filter, Matcher, Source};
-use kafkascope_report::inference;
-use kafkascope_traffic::capture::{Captures, Damage, Reread};
+use kafkascope_report::preparation::{Preparation, Selected};
+use kafkascope_traffic::capture::{Captures, MAX_COPY, Reread};
 use kafkascope_traffic::stream::KeyLog;
-use kafkascope_traffic::{conversation, topic_sources};
+use kafkascope_traffic::topic_sources;
 
 use super::context::Context;
 use super::exit::End;
-use super::near_filter::{Rereading, Selected};
+use super::near_filter::Rereading;
 use super::session::Session;
 use super::terminal::log;
 use super::{interface, interruption, summary, topics};
@@ -70,19 +69,17 @@ type Read<'a> = dyn FnOnce(Captures, Amend<'_>) -> anyhow::Result<End> + 'a;
 impl<'a> Reader<'a> {
     /// A reader that writes the selected messages, and the closing summary.
     pub(super) fn of(traits: FormatTraits, format: Box<Writer<'a>>, context: &'a Context) -> anyhow::Result<Self> {
-        let keys = prepare(traits, context)?;
+        let preparation = prepare(traits, context)?;
+        let waits_for_end = waits_for_end(&preparation, context);
         let read = move |captures, amend: Amend<'_>| {
             let amended: Write<'_> = &|input, options, out| {
                 let mut summary = format(input, options, out)?;
                 amend(&mut summary);
                 Ok(summary)
             };
-            write(captures, keys, traits, amended, context)
+            write(captures, preparation, traits, amended, context)
         };
-        // The copy of an interface's packets can be read again, so they need no second one.
-        let is_copied = context.input.interface.is_some() && copy_limit(traits, context).is_some();
-        let reread = if is_copied { Reread::No } else { traits.reread() };
-        Ok(Self { reread, waits_for_end: waits_for_end(traits, context), read: Box::new(read) })
+        Ok(Self { reread: traits.reread(), waits_for_end, read: Box::new(read) })
     }
 
     /// Reads the files, the pipes or the interface of the command line.
@@ -100,18 +97,18 @@ impl<'a> Reader<'a> {
 #[derive(Debug, Clone, Copy, Default)]
 #[allow(clippy::struct_excessive_bools, reason = "independent traits")]
 pub(super) struct FormatTraits {
-    /// Its filter selects records instead of messages.
-    pub(super) selects_records: bool,
+    /// What its filter selects.
+    pub(super) selected: Selected,
     /// It only counts the records of the selected messages and rows.
     pub(super) counts_records: bool,
-    /// It combines requests with responses.
-    pub(super) has_exchanges: bool,
     /// Its output can't be read before it is complete.
     pub(super) is_whole: bool,
     /// A person reads its first lines while the rest is being written.
     pub(super) is_browsed: bool,
     /// It reads the captures more than once.
     pub(super) rereads: bool,
+    /// Its traffic is decrypted, and must not reach a disk.
+    pub(super) stays_in_memory: bool,
     /// It prints nothing before the end of its input.
     pub(super) is_report: bool,
     /// It shows inferred names of topics even if no filter asks for topics, but has no models of its own.
@@ -124,7 +121,8 @@ pub(super) struct FormatTraits {
 
 impl FormatTraits {
     pub(super) fn of(format: &Format) -> Self {
-        Self { has_exchanges: format.has_exchanges, ..Self::default() }
+        let selected = if format.has_exchanges { Selected::Exchanges } else { Selected::Messages };
+        Self { selected, ..Self::default() }
     }
 
     /// The traits of `stats`, `check` and their like.
@@ -161,127 +159,89 @@ pub(super) fn collect(
 ) -> anyhow::Result<End> {
     let files = [file.to_owned()];
     let traits = FormatTraits::report();
-    filter_for(traits, context)?;
-    let keys = context.input.keys_for(&files)?;
-    context.input.given_topics(&keys)?;
+    let preparation = Preparation { numbers: numbers.to_vec(), ..prepare_for(&files, traits, context)? };
     let captures = context.input.open_only(&files, traits.reread(), interruption::stop())?;
-    process(captures, keys, traits, numbers, keep, Some(name), context)
+    process(captures, preparation, traits, keep, Some(name), context)
 }
 
-/// Whether a command needs all of its input before it prints. A limit on the messages has to end even an endless input.
-fn waits_for_end(traits: FormatTraits, context: &Context) -> bool {
-    let input = &context.input;
-    let has_last_message = !input.numbers.is_empty() && input.numbers.iter().all(|range| range.last().is_some());
-    traits.prints_at_end() && input.count.is_none() && !(has_last_message && input.interface.is_some())
-}
-
-/// How many bytes of a stream a command copies to a file before it decodes any, if it does. Only a file can be read ahead,
-/// for names of topics, groups of fetches and ids of clusters.
-fn copy_limit(traits: FormatTraits, context: &Context) -> Option<u64> {
-    let input = &context.input;
-    if !waits_for_end(traits, context) {
-        return None;
-    }
-    let needs_inferences = traits.shows_groups || input.filter.as_ref().is_some_and(Filter::needs_inferences);
-    if let Some(interface) = &input.interface {
-        // A report can do without a copy, so that must neither fill the disk nor cost packets. While it is decoded, up to as
-        // many bytes again wait in the system's buffer, and connections are given up when that is half full.
-        let quarter_of_buffer = (u64::from(interface.buffer) << 20) / 4;
-        return Some(if traits.is_report && !traits.rereads && !needs_inferences {
-            quarter_of_buffer
-        } else {
-            u64::MAX
-        });
-    }
-    // The traffic of a proxy, which has no files, is decrypted and stays in memory.
-    (needs_inferences && !input.files.is_empty()).then_some(u64::MAX)
+/// Whether a command prints nothing until its input ends, and has no limit that would end it.
+pub(super) fn waits_for_end(preparation: &Preparation<'_>, context: &Context) -> bool {
+    preparation.prints_at_end && !preparation.has_limit() && !context.input.limit.is_set()
 }
 
 /// Reports an unsuitable filter, and unreadable key logs and names of topics, before waiting for packets.
-pub(super) fn prepare(traits: FormatTraits, context: &Context) -> anyhow::Result<KeyLog> {
-    filter_for(traits, context)?;
-    let keys = context.input.keys()?;
-    context.input.given_topics(&keys)?;
-    Ok(keys)
+pub(super) fn prepare(traits: FormatTraits, context: &Context) -> anyhow::Result<Preparation<'static>> {
+    prepare_for(&context.input.files, traits, context)
+}
+
+fn prepare_for(files: &[PathBuf], traits: FormatTraits, context: &Context) -> anyhow::Result<Preparation<'static>> {
+    check_filter(traits, context)?;
+    Ok(Preparation {
+        look_ahead: look_ahead_limit(traits, context),
+        selected: traits.selected,
+        prints_at_end: traits.prints_at_end(),
+        shows_groups: traits.shows_groups,
+        shows_inferred_names: traits.wants_inferred_names,
+        ..context.input.preparation(files)?
+    })
 }
 
 /// Writes the selected messages of open captures, and the closing summary.
 pub(super) fn write(
     captures: Captures,
-    keys: KeyLog,
+    preparation: Preparation<'static>,
     traits: FormatTraits,
     format: Write<'_>,
     context: &Context,
 ) -> anyhow::Result<End> {
-    process(captures, keys, traits, &context.input.numbers, format, None, context)
+    process(captures, preparation, traits, format, None, context)
 }
 
 /// A capture that is `collected` under a name has no output of its own.
 fn process(
     captures: Captures,
-    keys: KeyLog,
+    mut preparation: Preparation<'static>,
     traits: FormatTraits,
-    numbers: &[Numbers],
     format: Write<'_>,
     collected: Option<&str>,
     context: &Context,
 ) -> anyhow::Result<End> {
     let prefix = collected.map(|name| format!("{name}: ")).unwrap_or_default();
     let Context { input, output, terminal } = context;
-    let mut filter = filter_for(traits, context)?;
-    let omissions = filter.as_mut().map(Filter::count_omissions);
-    let selects_messages = !traits.has_exchanges && !traits.selects_records && !traits.counts_records;
-    let on_sides = if selects_messages { filter.as_ref().and_then(Filter::note_on_sides) } else { None };
-    for note in filter.as_ref().and_then(Filter::note).iter().chain(&on_sides) {
+    let filter = input.filter.as_ref();
+    let selects_messages = traits.selected == Selected::Messages && !traits.counts_records;
+    let on_sides = if selects_messages { filter.and_then(Filter::note_on_sides) } else { None };
+    for note in filter.and_then(Filter::note).iter().chain(&on_sides) {
         terminal.note(note);
     }
     let mut writer = if collected.is_none() { Some(output.open()?) } else { None };
-    let (mut captures, mut early_damage) = copy_if_needed(captures, traits, context)?;
-    let decoding = decoding_for(&captures, context);
-    // All that is read only once is printed like a stream, so that the output doesn't depend on its timing.
+    let captures =
+        if traits.stays_in_memory { captures } else { copy_streams(captures, &preparation, traits.reread(), context)? };
+    preparation.decoding = decoding_for(&captures, context);
     let grows = !captures.description().can_look_ahead();
-    let format_options = FormatOptions { is_live: grows, ..output.style.format_options(decoding) };
+    // All that is read only once is printed like a stream, so that the output doesn't depend on its timing.
+    let is_live = grows && !traits.prints_at_end();
+    let format_options = FormatOptions { is_live, ..output.style.format_options(preparation.decoding) };
     // The command may run for as long as its input grows, so the file has to be visible at once.
     // Reports, and formats that are only valid as a whole, still replace it at the end.
-    if grows
-        && !traits.prints_at_end()
-        && let Some(writer) = &mut writer
-    {
+    if is_live && let Some(writer) = &mut writer {
         writer.publish()?;
     }
     if input.has_host_names {
         captures.names().use_host_names();
     }
-    let has_keys = keys.has_sources();
+    let has_keys = preparation.keys.has_sources();
 
-    let progress = if grows { None } else { terminal.progress(progress_text(&captures, &keys)) };
-    early_damage.extend(std::iter::from_fn(|| captures.peek_time().err()));
-    if let (Some(filter), Ok(Some(first))) = (&mut filter, captures.peek_time()) {
-        filter.resolve_times(first, &|time| Some(captures.opener()?()?.reaches(time)));
-    }
-    let topics = input.known_topics(&keys, &captures)?;
-    let limit = look_ahead_limit(traits, filter.as_ref(), context);
+    let progress = if grows { None } else { terminal.progress(progress_text(&captures, &preparation.keys)) };
     let opener = captures.opener();
-    let all = all_messages(captures, input.catalog, &input.conversation, keys.clone(), &topics, limit);
-    let filter = filter.map(Arc::new);
-    let matcher = filter.clone().map(|filter| Matcher::new(filter, format_options.decoding));
-    let mut selected = CaptureInput {
-        early_damage,
-        selection: Selection::new(numbers.to_vec(), input.count),
-        filter: matcher.as_ref().map(Matcher::for_thread),
-        jobs: input.jobs,
-        on_damage: Box::new(|damage| match RecordingError::find_in(&damage.error) {
-            Some(error) => log(&error.to_string()),
-            None => log(&damage.to_string()),
-        }),
-        ..all
-    };
-    selected = inference::prepare(selected, input.catalog, traits.shows_groups);
-    if traits.wants_inferred_names && !selected.topics.may_infer() {
-        selected = inference::topics_on_demand(selected, input.catalog);
-    }
-    let topics = selected.topics.clone();
+    let mut selected = preparation.messages(captures);
+    selected.on_damage = Box::new(|damage| match RecordingError::find_in(&damage.error) {
+        Some(error) => log(&error.to_string()),
+        None => log(&damage.to_string()),
+    });
+    let (topics, matcher) = (selected.topics.clone(), selected.filter.as_ref().map(Matcher::for_thread));
     let messages = Input::Captures(Box::new(selected));
+    let omissions = messages.omissions();
     let following = if grows { input.topics.follow(&topics) } else { None };
     let mut summary = match &mut writer {
         Some(writer) => format(messages, &format_options, &mut signals::WholeMessages::new(writer))?,
@@ -299,6 +259,8 @@ fn process(
     let hint = has_hint.then(|| format!("some topics are only known by id; {}", input.topics.hint(&topics)));
     let no_match = summary.no_match.clone().into_iter().chain(hint).reduce(|a, b| format!("{a}; {b}"));
     let look_ahead = topics::look_ahead_note(&topics, &summary);
+    let lacks_copy = traits.prints_at_end() && !traits.stays_in_memory && !summary.missed.is_empty();
+    let look_ahead = look_ahead.or_else(|| lacks_copy.then(note_on_copy));
     let mut meanings = matcher.as_ref().map(Matcher::notes_on_meanings).unwrap_or_default();
     if selects_messages && on_sides.is_none() {
         meanings.extend(matcher.as_ref().and_then(Matcher::note_on_shadowed_fields));
@@ -319,7 +281,7 @@ fn process(
     // This comes after the counts of keys and values, which its trials would raise.
     if no_match.is_some() && collected.is_none() && !terminal.is_quiet {
         let captures = opener.and_then(|open| open());
-        let rereading = Rereading { captures, keys, topics: &topics, selected: Selected::by(traits) };
+        let rereading = Rereading { captures, preparation, topics: &topics };
         rereading.advice(context).iter().for_each(|advice| terminal.note(advice));
     }
     if is_json {
@@ -350,38 +312,30 @@ fn end_of(summary: &Summary) -> End {
     if summary.missed.is_empty() { End::Done } else { End::Partial }
 }
 
-/// Copies the streams if the command reads them ahead. Also returns the damage that was found by that.
-fn copy_if_needed(
+/// Replaces streams with files if the command prints at its end, see [`Preparation::copy_streams`].
+pub(super) fn copy_streams(
     captures: Captures,
-    traits: FormatTraits,
+    preparation: &Preparation<'_>,
+    reread: Reread,
     context: &Context,
-) -> anyhow::Result<(Captures, Vec<Damage>)> {
-    let Some(limit) = copy_limit(traits, context) else { return Ok((captures, Vec::new())) };
-    let (copies, damage) = captures.into_copies(traits.reread(), limit)?;
-    if copies.description().can_look_ahead() {
+) -> anyhow::Result<Captures> {
+    let is_stream = captures.may_wait();
+    let captures = preparation.copy_streams(captures, reread)?;
+    if is_stream && !captures.may_wait() {
         interruption::end_of_input();
         context.input.topics.catch_up();
     }
-    Ok((copies, damage))
+    Ok(captures)
 }
 
-/// The pipeline's input for all messages, on one thread, with damage only counted. The first `look_ahead` bytes are
-/// searched for more names of topics.
-pub(super) fn all_messages(
-    captures: Captures,
-    catalog: &'static Catalog,
-    options: &conversation::Options,
-    keys: KeyLog,
-    topics: &TopicNames,
-    look_ahead: u64,
-) -> CaptureInput<'static> {
-    CaptureInput {
-        topics: topic_sources::looking_ahead(topics, &captures, catalog, options, &keys, look_ahead),
-        options: options.clone(),
-        keys,
-        batch_outcomes: Some(kafkascope_models::batch_outcomes::new),
-        ..CaptureInput::new(captures, catalog)
-    }
+/// Says why a stream hasn't given the result of a file.
+fn note_on_copy() -> String {
+    let (most, folder) = (units::text(units::bytes, MAX_COPY), std::env::temp_dir());
+    format!(
+        "the input didn't fit into a copy, which may take {most} or half of the free space in TMPDIR ({}); for the \
+         whole result, save it and read the file",
+        folder.display()
+    )
 }
 
 /// Returns a function that says how far the captures have been read, or that keys are being searched for.
@@ -392,28 +346,23 @@ pub(super) fn progress_text(captures: &Captures, keys: &KeyLog) -> impl Fn() -> 
     move || searching(&searches).unwrap_or_else(|| progress::reading(meter.load(Ordering::Relaxed), total))
 }
 
-/// The filter of the command line. Fails if it needs exchanges, and the format has requests and responses apart.
-fn filter_for(traits: FormatTraits, context: &Context) -> anyhow::Result<Option<Filter>> {
-    let Some(filter) = context.input.filter.clone() else { return Ok(None) };
-    if !traits.has_exchanges
-        && let Some(condition) = filter.conditions.iter().find(|condition| condition.field.source() == Source::Exchange)
+/// Fails if the filter needs exchanges, and the format has requests and responses apart.
+fn check_filter(traits: FormatTraits, context: &Context) -> anyhow::Result<()> {
+    let mut conditions = context.input.filter.iter().flat_map(|filter| &filter.conditions);
+    if traits.selected != Selected::Exchanges
+        && let Some(condition) = conditions.find(|condition| condition.field.source() == Source::Exchange)
     {
         bail!("{} is a property of exchanges; use it with `kafkascope list --exchanges`", condition.field);
     }
-    Ok(Some(filter))
+    Ok(())
 }
 
 /// How many bytes of the captures are searched for names. A terminal may get an id instead of a name, but never other messages
 /// than a pipe.
-fn look_ahead_limit(traits: FormatTraits, filter: Option<&Filter>, context: &Context) -> u64 {
-    if traits.shows_groups || filter.is_some_and(Filter::needs_inferences) {
-        u64::MAX
-    } else if traits.is_browsed
-        && context.output.style.device.is_terminal()
-        && !filter.is_some_and(Filter::depends_on_names)
-    {
-        topic_sources::MAX_AHEAD_ON_TERMINAL
-    } else {
-        topic_sources::MAX_AHEAD
+fn look_ahead_limit(traits: FormatTraits, context: &Context) -> u64 {
+    let is_awaited = traits.is_browsed && context.output.style.device.is_terminal();
+    if is_awaited && !context.input.filter.as_ref().is_some_and(Filter::depends_on_names) {
+        return topic_sources::MAX_AHEAD_ON_TERMINAL;
     }
+    topic_sources::MAX_AHEAD
 }

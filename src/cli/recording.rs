@@ -17,7 +17,6 @@ use kafkascope_os::notes::Notes;
 use kafkascope_pipeline::{Input, Summary};
 use kafkascope_query::filter::OmissionCounter;
 use kafkascope_report::findings::{self, Watching};
-use kafkascope_traffic::stream::OpenHellos;
 
 use self::flight::Flight;
 use self::report::Reporter;
@@ -41,8 +40,6 @@ pub(super) struct Recording {
     keeper: Arc<OnceLock<Keeper>>,
     topic_saver: Arc<OnceLock<TopicSaver>>,
     note_on_topics: Arc<Once>,
-    /// What later files of a ring need of earlier ones. The reader of the packets has to fill it.
-    pub(super) hellos: OpenHellos,
     /// Reads the source that saves the packets, so that it never waits for their viewer.
     pub(super) relay: Relay,
     /// With it, the user of the terminal UI stops and starts the recording.
@@ -80,7 +77,6 @@ impl Recording {
             keeper: Arc::default(),
             topic_saver: Arc::default(),
             note_on_topics: Arc::new(Once::new()),
-            hellos: OpenHellos::default(),
             relay: Relay::default(),
             switch: Switch::default(),
             proxy_notes: Arc::default(),
@@ -90,30 +86,20 @@ impl Recording {
     /// Creates the first file. The names of `--topics` must have been read, because it starts with them.
     pub(super) fn start(&self, context: &Context) -> io::Result<Recorder> {
         let mut recorder = self.files.create()?;
-        recorder.repeat(self.hellos.clone());
         recorder.obey(self.switch.clone());
         self.keeper.get_or_init(|| recorder.keeper());
         context.input.topics.save(self.topic_saver.get_or_init(|| recorder.topic_saver()));
         Ok(recorder)
     }
 
-    /// Says once if the names of topics can't be saved, or more than double the size of the ring. The format of the
-    /// capture is only known after its header has arrived.
+    /// Says once if the names of topics more than double the size of the ring.
     pub(super) fn note_topics(&self) {
         let Some(saver) = self.topic_saver.get() else { return };
-        let note = if saver.lacks_comments() {
-            format!(
-                "the names of topics aren't kept in {}, because the capturing program writes pcap, which has no \
-                 comments; give --topics again when you read it",
-                self.name()
-            )
-        } else if self.files.ring.is_some_and(|ring| saver.size() > ring.size) {
+        if self.files.ring.is_some_and(|ring| saver.size() > ring.size) {
             let size = units::text(units::bytes, saver.size());
-            format!("the names of topics take {size} in each file of the ring, in addition to --ring-size")
-        } else {
-            return;
-        };
-        self.note_on_topics.call_once(|| self.terminal.note(&note));
+            let note = format!("the names of topics take {size} in each file of the ring, in addition to --ring-size");
+            self.note_on_topics.call_once(|| self.terminal.note(&note));
+        }
     }
 
     /// The size of the terminal UI's copy of the packets. It has no limit without a ring.
@@ -194,7 +180,7 @@ pub(super) fn watch(
     })
 }
 
-/// What the file gets, if its name announces something else. Whether it is pcap or pcapng depends on the source.
+/// What the file gets, if its name announces something else.
 fn mismatch(path: &Path) -> Option<String> {
     match FileType::announced_by(path) {
         None | Some(FileType::Capture) => missing_compression(path),

@@ -16,13 +16,11 @@ use kafkascope_formats::tables::Table;
 use kafkascope_pipeline::Numbers;
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_query::filter::{Filter, RowKind};
-use kafkascope_traffic::capture::expand_folders;
+use kafkascope_query::filter::{Filter, RowKind, TimeRange};
+use kafkascope_traffic::capture::{EndTime, StreamLimit, expand_folders};
 
 use self::results::Results;
-use super::args::{
-    CaptureOptions, Command, CommandLine, Common, InterfaceArgs, LiveArgs, ProxyArgs, SessionArgs, SummaryFormat,
-};
+use super::args::{CaptureOptions, Command, CommandLine, Common, LiveArgs, ProxyArgs, SessionArgs, SummaryFormat};
 use super::context::Context;
 use super::file_type::{FileType, missing_compression};
 use super::filter::FilterOptions;
@@ -142,7 +140,7 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
     let decoders: &Decoders = Box::leak(Box::new(decoders));
     Ok(Input {
         files,
-        interface: interface(line),
+        interface: line.interface.clone(),
         follow: capture.follow,
         jobs: kafkascope_os::process::jobs(capture.jobs),
         conversation: kafkascope_traffic::conversation::Options {
@@ -154,6 +152,7 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
         key_logs: capture.keylog.clone(),
         topics: topics::sources(line, terminal)?,
         numbers: numbers.to_vec(),
+        limit: stream_limit(line, numbers_in_filter, filter.as_ref()),
         filter,
         filter_options,
         count: capture.count,
@@ -174,14 +173,16 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
     })
 }
 
-fn interface(line: &CommandLine) -> Option<InterfaceArgs> {
-    let mut interface = line.interface.clone()?;
-    let CaptureOptions { count, filter, from, to, message, .. } = &line.common.capture;
-    // `packets` only counts after its input has ended. If it prints them all, the capture can count for it.
-    if matches!(line.command, Command::Packets(_)) && [filter, from, to] == [&None; 3] && message.is_empty() {
-        interface.limits.packets = interface.limits.packets.into_iter().chain(*count).min();
-    }
-    Some(interface)
+/// A command that picks its messages itself also knows when it has them, so `numbers` are only those in the filter.
+fn stream_limit(line: &CommandLine, numbers: &[Numbers], filter: Option<&Filter>) -> StreamLimit {
+    let CaptureOptions { to, time_zone, .. } = &line.common.capture;
+    let packets = if let Command::Show(show) = &line.command { show.packet.as_slice() } else { &[] };
+    let to = to.as_ref().and_then(|text| TimeRange::parse(text, time_zone));
+    let time = to.filter(|to| !filter.is_some_and(|filter| filter.repeats_daily(*to))).map(|to| {
+        let zone = time_zone.clone();
+        EndTime::new(move |first| to.resolve(first, &zone, &|_| None))
+    });
+    StreamLimit { message: Numbers::last_of(numbers), packet: Numbers::last_of(packets), time }
 }
 
 /// Whether a command fails if it can't read the settings.

@@ -14,7 +14,7 @@ use kafkascope_base::threads;
 use kafkascope_base::units;
 use kafkascope_live::{Backlog, Clock, Relay, RelayOptions, RelayState, Room};
 use kafkascope_pipeline::Summary;
-use kafkascope_traffic::capture::{CaptureError, Captures, OpenError, Reread, Spool};
+use kafkascope_traffic::capture::{CaptureError, Captures, EndTime, OpenError, Reread, Spool};
 use kafkascope_tui::{Document, InputControl, Subject};
 
 use super::args::SessionArgs;
@@ -48,11 +48,21 @@ pub(super) struct Source {
     pub(super) duration: Option<Duration>,
     /// Bytes of packets that can wait to be shown.
     pub(super) buffer: usize,
-    /// Whether the age of a packet shows how full that buffer is, so that a command that prints can give up busy
-    /// connections in time.
-    pub(super) may_give_up: bool,
+    pub(super) origin: Origin,
     /// The clock that the packets have their times from.
     pub(super) clock: Clock,
+}
+
+/// Where the packets of a source come from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// The age of a packet shows how full the buffer is, so a command that prints can give up busy connections in time.
+    LocalInterface,
+    /// Packets may be late for other reasons, such as the network.
+    RemoteInterface,
+    Proxy,
+    /// Packets may be of any age.
+    Pipe,
 }
 
 /// A session whose source is about to deliver.
@@ -215,13 +225,13 @@ impl Running<'_> {
     ) -> anyhow::Result<End> {
         let context = self.context;
         // Opening waits for the header, which may only come with the first packet.
-        watch(control.clone(), self.source.duration);
+        self.watch(control.clone());
         let captures = self.open_for_printing(name, feed, reader.reread).map_err(anyhow::Error::from);
         self.note_topics();
         let totals = Cell::new(None);
         let amend = |summary: &mut Summary| {
             // The text has them in the totals. Asking before the end would cut a recording short.
-            if context.output.style.has_json_summary && !summary.stopped_early {
+            if context.output.style.has_json_summary && !summary.stopped_early && !summary.is_at_limit {
                 add_reported_drops(summary, &control);
             }
             if let Some(recording) = &self.recording {
@@ -272,8 +282,8 @@ impl Running<'_> {
         let open = || {
             let (feed, control) = start()?;
             started.get_or_init(|| control.clone());
-            if self.source.duration.is_some() {
-                watch(control.clone(), self.source.duration);
+            if self.source.duration.is_some() || self.end_time().is_some() {
+                self.watch(control.clone());
             }
             let captures = self.open_for_ui(&name, switch.control(feed), &relay);
             let source = ShownSource { control, relay: relay.clone(), is_recorded, closing: Once::new() };
@@ -321,16 +331,20 @@ impl Running<'_> {
         feed: impl Read + Send + 'static,
         reread: Reread,
     ) -> Result<Captures, OpenError> {
-        let mut captures = self.captures();
-        if self.source.may_give_up {
+        let mut captures = Captures::new();
+        if self.source.origin == Origin::LocalInterface {
             captures.use_system_buffer(self.source.buffer as u64);
         }
-        if let Some(recording) = &self.recording {
-            let relayed = recording.relay.start(feed, self.source.buffer);
-            captures.add_live(name, recording.report_first_skip(relayed), reread)?;
+        let feed: Box<dyn Read + Send> = match &self.recording {
+            Some(recording) => Box::new(recording.report_first_skip(recording.relay.start(feed, self.source.buffer))),
+            None => Box::new(feed),
+        };
+        if self.source.origin == Origin::Pipe {
+            captures.add_stream(name, feed, reread)?;
         } else {
             captures.add_live(name, feed, reread)?;
         }
+        captures.end_at(self.context.input.limit.clone());
         Ok(captures)
     }
 
@@ -342,7 +356,7 @@ impl Running<'_> {
         let start = |room| relay.start_with(feed, RelayOptions { room, ends_with_viewer });
         let has_room =
             |spool: &Spool| spool.source(name).capacity().is_none_or(|bytes| bytes > self.source.buffer as u64);
-        let mut captures = self.captures();
+        let mut captures = Captures::new();
         match Spool::with_lead(copy_limit) {
             Ok(spool) if has_room(&spool) => captures.add_copied_live(spool.source(name), start(Room::Copy(spool)))?,
             // More packets can wait in memory than in the copy of a small ring. Without a copy, only a recording goes on.
@@ -356,12 +370,22 @@ impl Running<'_> {
         Ok(captures)
     }
 
-    fn captures(&self) -> Captures {
-        let mut captures = Captures::new();
-        if let Some(recording) = &self.recording {
-            captures.keep_hellos(recording.hellos.clone());
-        }
-        captures
+    /// The time at which the source ends even if no packet shows that it has come.
+    fn end_time(&self) -> Option<EndTime> {
+        self.context.input.limit.time.clone().filter(|_| self.source.origin != Origin::Pipe)
+    }
+
+    /// Ends the capture after its duration, at its end time, or when a signal was received.
+    fn watch(&self, control: impl Control) {
+        let Source { duration, clock, .. } = self.source;
+        let (is_over, end_time, start) = (limit(duration), self.end_time(), Instant::now());
+        let has_passed = move |end: &EndTime| start.elapsed() >= TIME_TO_START && end.has_passed(clock.now());
+        threads::spawn(move || {
+            while !is_over() && !end_time.as_ref().is_some_and(has_passed) {
+                thread::sleep(TICK);
+            }
+            control.drain();
+        });
     }
 }
 
@@ -414,17 +438,6 @@ fn is_read_error(error: &OpenError) -> bool {
 /// Returns a test for whether to give up on a source that hasn't started yet. Its time counts from now.
 pub(super) fn start_limit(duration: Option<Duration>) -> impl Fn() -> bool {
     limit(duration.map(|duration| duration.max(TIME_TO_START)))
-}
-
-/// Ends the capture after `duration` or when a signal was received.
-fn watch(control: impl Control, duration: Option<Duration>) {
-    let is_over = limit(duration);
-    threads::spawn(move || {
-        while !is_over() {
-            thread::sleep(TICK);
-        }
-        control.drain();
-    });
 }
 
 /// Returns a test for whether `duration` has passed, or a signal was received.

@@ -9,12 +9,11 @@ use kafkascope_base::units::{counted, plural};
 use kafkascope_formats::slice;
 use kafkascope_formats::slice::{Omissions, PacketChoice, Slicer, Target, Withheld};
 use kafkascope_formats::tls_notes::tls_notes;
-use kafkascope_index::matching::matching;
-use kafkascope_index::{Indexer, MessageIndex};
+use kafkascope_index::MessageIndex;
 use kafkascope_os::signals;
 use kafkascope_query::filter::Filter;
-use kafkascope_report::inference;
 use kafkascope_report::kafka_traffic::kafka_traffic;
+use kafkascope_report::preparation::{Indexed, Preparation, Selected};
 use kafkascope_traffic::capture::Reread;
 
 use super::args::SliceArgs;
@@ -29,35 +28,25 @@ pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<En
     if input.follow {
         bail!("a slice needs a complete capture; --follow can't be used");
     }
-    let mut filter = input.filter.clone();
-    let omissions = filter.as_mut().map(Filter::count_omissions);
-    if let Some(note) = filter.as_ref().and_then(Filter::note) {
+    if let Some(note) = input.filter.as_ref().and_then(Filter::note) {
         context.terminal.note(&note);
     }
     let decoding = input.decoding;
     let captures = input.open(Reread::Yes, interruption::stop())?;
-    let keys = input.keys()?;
-    let topics = input.known_topics(&keys, &captures)?;
-    let has_keys = keys.has_sources();
+    let selected = Selected::MessagesOfExchanges;
+    let preparation = Preparation { selected, prints_at_end: true, ..input.preparation(&input.files)? };
+    let has_keys = preparation.keys.has_sources();
     interruption::listen(captures.description(), input.follow)?;
     let mut output = context.output.open()?;
-    let index = MessageIndex::new(input.catalog).with_jobs(Some(input.jobs));
+    let captures = reading::copy_streams(captures, &preparation, Reread::Yes, context)?;
     let is_indexed = Arc::new(AtomicBool::new(false));
     let is_writing = Arc::clone(&is_indexed);
-    let reading_text = reading::progress_text(&captures, &keys);
+    let reading_text = reading::progress_text(&captures, &preparation.keys);
     let progress = context.terminal.progress(move || {
         if is_writing.load(Ordering::Relaxed) { "writing the slice".to_owned() } else { reading_text() }
     });
-    Indexer::new(&index, captures, input.conversation.clone())
-        .with_keys(keys)
-        .with_topics(&topics)
-        .run(&AtomicBool::new(false));
-    interruption::end_of_input();
+    let Indexed { index, matches, omissions } = preparation.index(captures);
     is_indexed.store(true, Ordering::Relaxed);
-    if let Some(filter) = &filter {
-        inference::prepare_index(&index, filter, &AtomicBool::new(false));
-    }
-    let matches = filter.clone().map(|filter| matching(&index, decoding, filter));
     // Matching reads the files again, which can fail too.
     let status = index.status();
     for error in &status.errors {
@@ -71,7 +60,6 @@ pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<En
     }
 
     // These come first, because they may be why there is nothing to save.
-    let omissions = omissions.map(|omissions| omissions.read()).unwrap_or_default();
     for note in omissions.notes() {
         context.terminal.note(&note);
     }

@@ -34,7 +34,7 @@ fn values(summary: &Summary) -> BTreeMap<&'static str, Value> {
         ("guessed", json!(summary.messages.inferred)),
         ("limits_reached", json!(summary.limits)),
         ("messages", json!(summary.messages.messages)),
-        ("missed_before_name", json!(summary.missed.messages)),
+        ("missed_before_name", json!(summary.missed.messages.max(summary.missed.early.messages))),
         ("mixed_latencies", json!(summary.messages.mixed_latencies)),
         ("other_protocols", json!(other_protocols)),
         ("packets", json!(summary.packets.packets)),

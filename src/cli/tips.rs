@@ -54,8 +54,12 @@ fn missing_word(error: &clap::Error, root: &Command, words: &[OsString]) -> Opti
         }
         (_, ErrorKind::ArgumentConflict) => {
             let option = text(error, ContextKind::InvalidArg)?;
-            let is_repeated_filter = option.starts_with("--filter ") && text(error, ContextKind::PriorArg)? == option;
-            is_repeated_filter.then(|| "join the conditions with `and` or `or`: -f 'Produce and error'".to_owned())
+            let tip = match option.split(' ').next()? {
+                "--filter" => "join the conditions with `and` or `or`: -f 'Produce and error'",
+                "--interface" => "to capture on several interfaces, use: -i any",
+                _ => return None,
+            };
+            (text(error, ContextKind::PriorArg)? == option).then(|| tip.to_owned())
         }
         _ => None,
     }

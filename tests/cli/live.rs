@@ -4,6 +4,7 @@
 //! Tests are skipped without the privileges for capturing.
 
 mod commands;
+mod law_of_streams;
 mod saved_names;
 mod start;
 

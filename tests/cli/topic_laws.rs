@@ -46,6 +46,12 @@ fn the_laws_hold_for_topics_with_equal_names() {
 
 #[test]
 fn the_laws_hold_for_drawn_captures() {
+    let captures: Vec<Capture> = random_trials(corpus(), 6).iter().map(|path| Capture::new(path)).collect();
+    check(&captures);
+}
+
+/// All captures of the project.
+pub(crate) fn corpus() -> Vec<PathBuf> {
     let entries = |folder: PathBuf| fs::read_dir(folder).into_iter().flatten().map(|entry| entry.unwrap().path());
     let folders = entries(project_path("tests/data")).chain([project_path("captures")]);
     let is_capture = |path: &PathBuf| {
@@ -55,8 +61,7 @@ fn the_laws_hold_for_drawn_captures() {
     };
     let mut paths: Vec<PathBuf> = folders.flat_map(entries).filter(is_capture).collect();
     paths.sort();
-    let captures: Vec<Capture> = random_trials(paths, 6).iter().map(|path| Capture::new(path)).collect();
-    check(&captures);
+    paths
 }
 
 fn check(captures: &[Capture]) {

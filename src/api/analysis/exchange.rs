@@ -106,7 +106,7 @@ fn examine(request: &[u8], response: Option<&[u8]>) -> Result<Report, Error> {
         keys: KeyLog::default(),
         schemas: RecordSchemas::new(),
         filter: None,
-        early_damage: Vec::new(),
+        prints_at_end: false,
     };
     Report::new(question, &Only::protocol())
 }

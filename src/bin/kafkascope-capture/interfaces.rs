@@ -14,12 +14,12 @@ use crate::Failure;
 /// When the system doesn't list them.
 pub(crate) fn print() -> Result<(), Failure> {
     let devices = list()?;
-    let mut table = Table::new(&[Align::Left; 4]);
-    table.row(["Interface", "State", "Addresses", "Description"].map(str::to_owned));
-    for device in &devices {
+    let mut table = Table::new(&[Align::Left; 5]);
+    table.row(["Interface", "Number", "State", "Addresses", "Description"].map(str::to_owned));
+    for (device, number) in devices.iter().zip(1_u32..) {
         let addresses: Vec<String> = device.addresses.iter().map(|address| address.addr.to_string()).collect();
         let description = device.desc.clone().unwrap_or_default();
-        table.row([device.name.clone(), state(device), addresses.join(" "), description]);
+        table.row([device.name.clone(), number.to_string(), state(device), addresses.join(" "), description]);
     }
     let lines = table.lines(usize::MAX).join("\n");
     // Nothing can be done about a closed standard output.

@@ -16,7 +16,8 @@ pub(crate) const LIVE_CAPTURE: &str = "Live capture";
 pub(crate) struct InterfaceArgs {
     /// Capture live from an interface, or from `any`
     ///
-    /// `kafkascope live` lists the interfaces. The capture ends at a limit such as --duration, or with ctrl-c.
+    /// `kafkascope live` lists their names and numbers. IFACE can also be a named pipe, or `-` for standard input. The
+    /// capture ends at a limit such as --duration, or with ctrl-c.
     #[arg(short, long, value_name = "IFACE", help_heading = LIVE_CAPTURE)]
     pub(crate) interface: Option<String>,
     /// Capture only these packets: 'port 9092'
@@ -37,8 +38,10 @@ pub(crate) struct InterfaceArgs {
     #[arg(long, value_name = "HOST", conflicts_with = "pid", help_heading = LIVE_CAPTURE)]
     pub(crate) ssh: Option<String>,
     /// Maximum number of bytes to capture per packet
+    ///
+    /// 0 means whole packets.
     #[arg(short, long, value_name = "BYTES", default_value_t = DEFAULT_SNAP_LENGTH, allow_negative_numbers = true,
-          value_parser = size_in(1, 1..=262_144), help_heading = LIVE_CAPTURE)]
+          value_parser = size_in(1, 0..=262_144), help_heading = LIVE_CAPTURE)]
     pub(crate) snaplen: u32,
     /// Size of the system's packet buffer
     #[arg(short = 'B', long, value_name = "MIB", default_value_t = DEFAULT_BUFFER, allow_negative_numbers = true,
@@ -80,7 +83,7 @@ impl InterfaceArgs {
         LiveOptions {
             interface: self.interface.as_deref().unwrap_or("any").to_owned(),
             filter: self.capture_filter.as_deref().unwrap_or(DEFAULT_FILTER).to_owned(),
-            snap_length: self.snaplen,
+            snap_length: if self.snaplen == 0 { DEFAULT_SNAP_LENGTH } else { self.snaplen },
             buffer: self.buffer,
             promiscuous: self.promiscuous,
             packets: self.limits.packets,

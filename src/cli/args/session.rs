@@ -68,7 +68,7 @@ pub(crate) struct SessionArgs {
     pub(crate) export: Option<&'static Format>,
     /// Save captured packets to FILE
     ///
-    /// The format is usually pcapng. It doesn't depend on the extension of FILE.
+    /// The format is pcapng, whatever the extension of FILE.
     #[arg(short, long, value_name = "FILE", help_heading = RECORDING)]
     pub(crate) write: Option<PathBuf>,
     /// Start a new file each time SIZE is reached: 100M, 2G

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -11,6 +12,7 @@ use kafkascope_pipeline::{self as pipeline, Part, Renderer, Report, Rows};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
+use kafkascope_report::preparation::Preparation;
 use kafkascope_traffic::conversation::Message;
 
 use super::{MAX_BYTES, Rereading};
@@ -34,7 +36,10 @@ impl Rereading<'_> {
         let captures = self.open()?;
         let mut found =
             Names { columns, decoding: context.input.decoding, bytes: captures.meter(), seen: BTreeSet::new() };
-        pipeline::run(pipeline::Input::Captures(Box::new(self.messages(captures, context))), &mut found).ok()?;
+        let (numbers, jobs) = (Vec::new(), NonZeroUsize::MIN);
+        let all = Preparation { filter: None, numbers, count: None, jobs, ..self.preparation.clone() };
+        let messages = all.plain_input(captures, self.topics.clone());
+        pipeline::run(pipeline::Input::Captures(Box::new(messages)), &mut found).ok()?;
         Some(corrections(&typed.text, &found.seen))
     }
 }

@@ -18,8 +18,8 @@ use kafkascope_proxy::command::{ClientCommand, Redirected};
 use kafkascope_proxy::tap::Feed;
 use kafkascope_report::describe::Scope;
 use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, CheckOutcome, Only, Reporter};
+use kafkascope_report::preparation::Preparation;
 use kafkascope_traffic::capture::{Captures, Reread};
-use kafkascope_traffic::stream::KeyLog;
 
 use super::child::{self, Signals};
 use super::readiness::{self, Readiness};
@@ -136,7 +136,7 @@ struct Report {
     baseline: Baseline,
     only: Only,
     all: bool,
-    keys: KeyLog,
+    preparation: Preparation<'static>,
 }
 
 /// What `--fail-on` needs to know.
@@ -149,14 +149,14 @@ impl Report {
     fn prepare(arguments: &ProxyArgs, context: &Context) -> anyhow::Result<Self> {
         // Otherwise, a wrong path would only show after the command.
         context.output.check_writable()?;
-        let keys = reading::prepare(FormatTraits::default(), context)?;
+        let preparation = reading::prepare(traits(), context)?;
         let baseline = check::baseline(arguments.session.baseline.as_deref())?;
         Ok(Self {
             thresholds: context.input.settings()?.thresholds,
             baseline,
             only: check::only(&arguments.session.only)?,
             all: arguments.all,
-            keys,
+            preparation,
         })
     }
 
@@ -202,12 +202,15 @@ impl Report {
             Some(recording) => captures.add_live("proxy", recording.relay.start(feed, DEFAULT_BACKLOG), Reread::No)?,
             None => captures.add_live("proxy", feed, Reread::No)?,
         }
-        let traits = FormatTraits { is_whole: true, ..FormatTraits::default() };
-        match reading::write(captures, self.keys, traits, format, context) {
+        match reading::write(captures, self.preparation, traits(), format, context) {
             Err(error) if !exit::is_broken_pipe(&error) => Err(error),
             _ => Ok(Outcome { verdict: check.verdict.get(), drops: drops.get() }),
         }
     }
+}
+
+fn traits() -> FormatTraits {
+    FormatTraits { stays_in_memory: true, ..FormatTraits::report() }
 }
 
 impl Outcome {

@@ -19,22 +19,20 @@ use kafkascope_pipeline::{CaptureInput, Input};
 use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_report::describe::Scope;
 use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, Only};
+use kafkascope_report::preparation::Preparation;
 use kafkascope_traffic::capture::{Captures, Reread};
-use kafkascope_traffic::stream::KeyLog;
-use kafkascope_traffic::{conversation, topic_sources};
+use kafkascope_traffic::topic_sources;
 
 use super::incident::Incident;
 use crate::cli::check::HEIGHT;
 use crate::cli::output::write_incident_file;
-use crate::cli::reading::all_messages;
 
 const REPORT: &str = "report.txt";
 const TOPICS: &str = "topics.txt";
 
 /// Writes reports, for which it reads the kept files like the live traffic.
 pub(super) struct Reporter<'r> {
-    conversation: conversation::Options,
-    keys: KeyLog,
+    preparation: Preparation<'static>,
     thresholds: &'r Thresholds,
     options: FormatOptions<'static>,
 }
@@ -46,7 +44,9 @@ impl<'r> Reporter<'r> {
         options: &FormatOptions<'static>,
     ) -> Self {
         let options = FormatOptions::plain(options.decoding, options.zone.clone());
-        Self { conversation: live.options.clone(), keys: live.keys.clone(), thresholds, options }
+        let (conversation, keys) = (live.options.clone(), live.keys.clone());
+        let preparation = Preparation { conversation, keys, ..Preparation::new(live.catalog, options.decoding) };
+        Self { preparation, thresholds, options }
     }
 
     pub(super) fn time(&self, time: Time) -> String {
@@ -68,7 +68,7 @@ impl<'r> Reporter<'r> {
             write_incident_file(&incident.folder.join(TOPICS), &topic_sources::description(&pairs))?;
             command.extend([" --topics ", TOPICS]);
         }
-        if self.keys.has_sources() {
+        if self.preparation.keys.has_sources() {
             command.push_str(" --keylog FILE");
         }
         let extension = kept.files.first().and_then(|path| path.extension());
@@ -107,9 +107,7 @@ impl<'r> Reporter<'r> {
             writeln!(text, "They end before the incident does: only as many files as the ring has follow a finding.")?;
         }
         writeln!(text)?;
-        let catalog = self.options.decoding.catalog;
-        let keys = self.keys.clone();
-        let input = all_messages(captures, catalog, &self.conversation, keys, topics, topic_sources::MAX_AHEAD);
+        let input = self.preparation.messages_with(captures, topics);
         let check = CheckOptions {
             format: CheckFormat::Text,
             thresholds: self.thresholds.clone(),

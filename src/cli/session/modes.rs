@@ -2,8 +2,8 @@
 
 use anyhow::bail;
 use kafkascope_formats::ndjson;
-use kafkascope_report::describe;
 use kafkascope_report::findings::Watching;
+use kafkascope_report::{describe, events};
 
 use crate::cli::args::{Command, SessionArgs};
 use crate::cli::context::Context;
@@ -18,6 +18,8 @@ pub(super) fn printer(
 ) -> anyhow::Result<Printer> {
     check_formats(arguments)?;
     match arguments.command() {
+        // Unlike the command, a session prints them as they happen.
+        Some(Command::List(list)) if list.events => Ok(Printer::browsed(&events::FORMAT)),
         Some(Command::List(list)) => list::printer(&list, context),
         Some(Command::Records(records)) => list::records(&records, context),
         Some(Command::Export(export)) => export::printer(&export, context),

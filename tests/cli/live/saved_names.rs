@@ -90,14 +90,21 @@ fn each_file_of_a_ring_has_the_names() {
 }
 
 #[test]
-fn a_note_says_that_pcap_keeps_no_names() {
-    let pcap = read(&project_path(super::CAPTURE));
-    for (options, notes) in [(" --topics topics.txt", 1), ("", 0)] {
-        let host = host(&pcap);
-        let errors = host.finish(host.start(&format!("any -w saved.pcap{options}")), Some(0));
-        assert_eq!(errors.matches("the names of topics aren't kept in saved.pcap").count(), notes, "{errors}");
-        assert!(read(&host.path("saved.pcap")) == pcap);
-    }
+fn a_recording_through_tcpdump_has_names_and_drops() {
+    let original = project_path("captures/topic-ids.pcap.gz");
+    let host = Host::with("tcpdump", &["cat traffic", "echo 7 packets dropped by kernel >&2"]);
+    fs::write(host.path("traffic"), read(&original)).unwrap();
+    let topics = stdout(&["list", "-q", "-f", "Produce", "--fields", "topic", text(&original)]);
+    let id = topics.split([',', '\n']).find(|topic| uuid_of(topic.as_bytes()).is_some()).unwrap();
+    fs::write(host.path("topics.txt"), format!("Topic: given TopicId: {id}\n")).unwrap();
+    host.finish(host.start("eth7 -w saved.pcap --topics topics.txt"), Some(0));
+    let saved = host.path("saved.pcap");
+    assert_eq!(
+        stdout(&["list", "-q", "-f", "Produce", "--fields", "topic", text(&saved)]),
+        topics.replace(id, "given")
+    );
+    assert_eq!(stdout(&["packets", "-q", text(&saved)]), stdout(&["packets", "-q", text(&original)]));
+    assert!(stderr(&["list", text(&saved)]).contains("7 packets dropped during capture"));
 }
 
 #[test]

@@ -18,7 +18,7 @@ use kafkascope_traffic::conversation::Options;
 
 use super::live::wait_for;
 
-const STREAM: InputDescription = InputDescription { flow: Flow::Stream, can_be_read_again: false };
+const STREAM: InputDescription = InputDescription { flow: Flow::Stream, can_be_read_again: false, is_stored: false };
 /// The length of a pcap file's header.
 const HEADER: usize = 24;
 
@@ -72,7 +72,7 @@ fn files_are_finite_unless_followed() {
             let paths = std::slice::from_ref(&path);
             let options = OpenOptions { follow, stop: Arc::new(true.into()), ..options() };
             let status = index(open_input(paths, &options).unwrap(), |_| {});
-            assert_eq!(status.input, InputDescription { flow, can_be_read_again: true });
+            assert_eq!(status.input, InputDescription { flow, ..InputDescription::FILE });
             assert_eq!(status.input, InputDescription::before_opening(paths, follow));
             assert!(status.conversation.messages > 20 && status.interrupted_pipes == 0);
         }

@@ -1,8 +1,12 @@
 //! Splits a capture into its blocks while it arrives, without decoding them.
 
+mod packets;
+
 use std::io::{self, Read};
 
 use kafkascope_traffic::capture::ByteOrder;
+
+pub(super) use self::packets::Links;
 
 /// Bytes that are read at once, at most: all that the pipe from a capturing program can hold.
 pub(super) const READ_SIZE: usize = 1 << 20;

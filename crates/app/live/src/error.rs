@@ -198,10 +198,8 @@ pub fn is_other_source(name: &str) -> bool {
 
 /// Words it like `kafkascope-capture`, from the list of tcpdump or dumpcap: `1.eth0 [Up]` or `1. eth0`.
 pub(super) fn no_such_interface(list: &[String]) -> String {
-    let names = list.iter().filter_map(|line| {
-        let (_, rest) = line.split_once('.').filter(|(number, _)| number.parse::<u32>().is_ok())?;
-        rest.split_whitespace().next().filter(|name| !is_other_source(name))
-    });
+    let listed = list.iter().filter_map(|line| super::listed_interface(line));
+    let names = listed.map(|(_, name)| name).filter(|name| !is_other_source(name));
     format!("no such interface; available: {}", names.collect::<Vec<_>>().join(", "))
 }
 

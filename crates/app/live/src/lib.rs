@@ -20,6 +20,7 @@ pub mod filter_syntax;
 mod listening;
 mod own_login;
 mod permission;
+mod piped;
 mod place;
 mod process;
 mod program;
@@ -50,6 +51,7 @@ use kafkascope_traffic::pcapng::{self, Resolution};
 pub use listening::Listening;
 use own_login::Masked;
 pub use own_login::OwnLogin;
+pub use piped::{PipeFeed, PipeStop, is_pipe};
 pub use place::Place;
 pub(crate) use process::Process;
 use program::{Program, wait_for};
@@ -195,6 +197,26 @@ pub fn interfaces() -> Result<Vec<String>, LiveError> {
     tool::try_tools("list interfaces", tool::installed(), list)
 }
 
+/// The name of the interface that has this number in the [list](interfaces).
+pub fn interface_with_number(number: &str) -> Option<String> {
+    let number: u32 = number.parse().ok()?;
+    let lines = interfaces().ok()?;
+    let mut listed = lines.iter().filter_map(|line| listed_interface(line));
+    listed.find(|(own, _)| *own == number).map(|(_, name)| name.to_owned())
+}
+
+/// The number and the name in a line of the list: `1.eth0` of tcpdump, `1. eth0` of dumpcap, or our own `eth0  1`.
+fn listed_interface(line: &str) -> Option<(u32, &str)> {
+    if let Some((number, rest)) = line.split_once('.')
+        && let Ok(number) = number.parse()
+    {
+        return Some((number, rest.split_whitespace().next()?));
+    }
+    let mut words = line.split_whitespace();
+    let name = words.next()?;
+    Some((words.next()?.parse().ok()?, name))
+}
+
 fn list(tool: &Tool) -> Result<Vec<String>, LiveError> {
     let output = tool.command(&[tool::LIST.to_owned()]).stderr(Stdio::piped()).output();
     let output = output.map_err(|error| LiveError::cannot_run(tool, &error))?;
@@ -308,7 +330,8 @@ impl Live {
     }
 
     /// Saves all packets to files.
-    pub fn record(&mut self, recorder: Recorder) {
+    pub fn record(&mut self, mut recorder: Recorder, options: &LiveOptions) {
+        recorder.describe(options);
         self.feed.recorder = Some(recorder);
     }
 
@@ -355,7 +378,7 @@ impl Stop {
     pub fn count_drops(&self) -> Option<u64> {
         self.0.stop();
         self.0.program.wait();
-        drops::count(&self.0.program.notes(), self.0.copies == Copies::All)
+        self.0.reported_drops()
     }
 
     /// Whether that number may have some packets twice.
@@ -368,7 +391,7 @@ impl Stop {
         if self.0.tool.reports_drops() {
             return None;
         }
-        let count = drops::count(&self.0.program.notes(), self.0.copies == Copies::All).filter(|count| *count > 0)?;
+        let count = self.0.reported_drops().filter(|count| *count > 0)?;
         Some(plural(count, "packet(s) dropped by kernel or interface"))
     }
 }
@@ -382,11 +405,15 @@ impl Read for Feed {
         if count == 0 {
             self.ended = true;
             self.output.source.stdout = None;
+            let failure = self.capturing.failure();
+            if let Some((recorder, drops @ 1..)) = self.recorder.as_mut().zip(self.capturing.reported_drops()) {
+                recorder.add_drops(drops).map_err(RecordingError::wrap)?;
+            }
             self.recorder.as_mut().map_or(Ok(()), Recorder::finish).map_err(RecordingError::wrap)?;
-            return self.capturing.failure().map_or(Ok(0), |failure| Err(io::Error::other(failure)));
+            return failure.map_or(Ok(0), |failure| Err(io::Error::other(failure)));
         }
         if let Some(recorder) = &mut self.recorder {
-            recorder.take(buffer.get(..count).unwrap_or_default()).map_err(RecordingError::wrap)?;
+            recorder.take_read(buffer, count).map_err(RecordingError::wrap)?;
         }
         Ok(count)
     }
@@ -401,8 +428,7 @@ impl Read for ProgramOutput {
         if count == 0 && self.bytes == 0 {
             // The program has ended without a header. Readers and the recording still need a valid capture.
             self.stdout = None;
-            pcapng::section_header(self.first.get_mut(), None, None);
-            pcapng::interface(self.first.get_mut(), LinkType::RAW, Resolution::Microseconds);
+            self.first = Cursor::new(empty_capture());
             count = self.first.read(buffer)?;
         }
         self.bytes = self.bytes.saturating_add(count as u64);
@@ -414,6 +440,13 @@ impl Read for ProgramOutput {
         }
         Ok(count)
     }
+}
+
+fn empty_capture() -> Vec<u8> {
+    let mut capture = Vec::new();
+    pcapng::section_header(&mut capture, None, None);
+    pcapng::interface(&mut capture, LinkType::RAW, Resolution::Microseconds);
+    capture
 }
 
 impl ProgramOutput {
@@ -485,6 +518,11 @@ impl Capturing {
 
     fn is_stopped(&self) -> bool {
         self.stopped.load(Ordering::Relaxed)
+    }
+
+    /// The number of dropped packets that the program has printed at its end.
+    fn reported_drops(&self) -> Option<u64> {
+        drops::count(&self.program.notes(), self.copies == Copies::All)
     }
 
     /// Waits for the program, and explains its end unless that is what the user asked for.

@@ -11,18 +11,14 @@ mod tests;
 use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Read};
-use std::ops::Range;
 use std::sync::Arc;
 
 use kafkascope_protocol::dissect::range_or_all;
-use kafkascope_traffic::capture::{ByteOrder, IpFragment, LinkType, Packet, PacketLayout, PipeFilter, segment};
+use kafkascope_traffic::capture::{IpFragment, LinkType, Packet, PacketLayout, PipeFilter, segment};
 
 use self::refusal::Refusals;
 use self::search::Search;
-use super::blocks::{Blocks, Format, Kind};
-
-/// More interfaces than any capture has, so that they can't fill the memory.
-const INTERFACE_LIMIT: usize = 65_536;
+use super::blocks::{Blocks, Links};
 
 /// A token of SASL PLAIN (RFC 4616): NUL, the user, NUL and the password.
 #[derive(Clone)]
@@ -43,17 +39,9 @@ struct Masker {
     blocks: Blocks,
     /// How many bytes at the start of `blocks` are masked, and haven't been passed on yet.
     ready: usize,
-    /// The link type of each interface in the current section. A pcap file has one.
-    links: Vec<LinkType>,
+    links: Links,
     /// The number of bytes so far. It takes the place of sequence numbers where no packets are recognized.
     position: u32,
-}
-
-/// A packet in its block.
-struct Record {
-    interface: u32,
-    data: Range<usize>,
-    original_length: u32,
 }
 
 impl OwnLogin {
@@ -89,7 +77,7 @@ impl<R> Masked<R> {
             refusals: Refusals::new(&login.0),
             blocks: Blocks::new(),
             ready: 0,
-            links: Vec::new(),
+            links: Links::default(),
             position: 0,
         });
     }
@@ -119,18 +107,10 @@ impl Masker {
             let format = self.blocks.format();
             let block = range_or_all(self.blocks.unconsumed_mut(), self.ready..self.ready + length);
             self.ready += length;
-            if kind == Kind::Section {
-                self.links.clear();
-            }
-            if self.links.len() < INTERFACE_LIMIT {
-                self.links.extend(described_link(format, kind, block));
-            }
-            if kind == Kind::Packet
-                && let Some(record) = Record::of(format, block)
-                && let Some(link) = self.links.get(record.interface as usize)
+            if let Some(record) = self.links.packet_in(format, kind, block)
                 && let Some(packet) = block.get_mut(record.data)
             {
-                mask_packet(&mut self.search, &mut self.refusals, *link, packet, record.original_length);
+                mask_packet(&mut self.search, &mut self.refusals, record.link, packet, record.original_length);
             } else {
                 self.search.mask(block, Some(self.position));
             }
@@ -162,39 +142,4 @@ fn sequence_of(fragment: &IpFragment) -> u32 {
     let mut hasher = DefaultHasher::new();
     fragment.datagram.hash(&mut hasher);
     (hasher.finish() as u32).wrapping_add(fragment.offset as u32)
-}
-
-/// The link type, if the block describes an interface.
-fn described_link(format: Format, kind: Kind, block: &[u8]) -> Option<LinkType> {
-    match (format, kind) {
-        (Format::Pcap(order), Kind::Section) => {
-            let [_magic, _version, _zone, _accuracy, _snap_length, link] = order.words(block)?;
-            Some(LinkType(link as u16))
-        }
-        (Format::PcapNg(order), Kind::Preamble) => first_u16_of_body(order, block).map(LinkType),
-        _ => None,
-    }
-}
-
-fn first_u16_of_body(order: ByteOrder, block: &[u8]) -> Option<u16> {
-    Some(order.u16(*block.get(8..)?.first_chunk()?))
-}
-
-impl Record {
-    /// None for pcapng's simple and obsolete packet blocks, which no capturing program writes.
-    fn of(format: Format, block: &[u8]) -> Option<Self> {
-        const ENHANCED_PACKET: u32 = 6;
-        match format {
-            Format::Pcap(order) => {
-                let [_seconds, _fraction, _length, original_length] = order.words(block)?;
-                Some(Self { interface: 0, data: 16..block.len(), original_length })
-            }
-            Format::PcapNg(order) => {
-                let [kind, _, interface, _high, _low, length, original_length] = order.words(block)?;
-                let data = 28..28_usize.saturating_add(length as usize);
-                (kind == ENHANCED_PACKET).then_some(Self { interface, data, original_length })
-            }
-            Format::Unknown | Format::Other => None,
-        }
-    }
 }

@@ -1,5 +1,6 @@
 //! Saves live packets to files.
 
+mod conversion;
 mod keeper;
 mod numbering;
 mod topics;
@@ -10,25 +11,30 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 use kafkascope_os::files::{Lock, Output, Readers, Replace, folder_of};
+use kafkascope_traffic::capture::Packet;
 use kafkascope_traffic::capture::drops::CountsPerFile;
 use kafkascope_traffic::pcapng;
 use kafkascope_traffic::stream::OpenHellos;
 
+use self::conversion::Conversion;
 use self::keeper::Keeping;
 pub use self::keeper::{Keeper, Kept};
 use self::numbering::{Earlier, number_of, numbered};
 use self::topics::SavedTopics;
 pub use self::topics::TopicSaver;
-use super::blocks::{Format, Kind};
+use super::blocks::{Format, Kind, Links};
 use super::switch::Gate;
-use super::{Switch, lock};
+use super::{LiveOptions, Switch, lock};
 
-/// Writes a live capture to a file or a ring of files.
+/// Writes a live capture to a file or a ring of files, as pcapng.
 ///
 /// Files are split between packets, and each starts with the section header and interface descriptions, so that it
 /// can be read by itself. An incomplete packet at the end of the capture is dropped.
 #[derive(Debug)]
-pub struct Recorder(Arc<Mutex<Writer>>);
+pub struct Recorder {
+    writer: Arc<Mutex<Writer>>,
+    conversion: Conversion,
+}
 
 #[derive(Debug)]
 struct Writer {
@@ -59,9 +65,9 @@ struct Writer {
     preamble: Vec<u8>,
     /// The length of its first block.
     header_length: usize,
-    /// Repeated in each further file, with the number of those that the current one has.
+    links: Links,
+    /// Repeated in each further file of a ring, so that it can be decrypted by itself.
     hellos: OpenHellos,
-    seen_hellos: u64,
     topics: SavedTopics,
     /// The bytes of hellos and topics. They don't count for the size of the ring: they could leave no room for packets.
     repeated_bytes: u64,
@@ -114,8 +120,8 @@ impl Recorder {
             format: Format::Unknown,
             preamble: Vec::new(),
             header_length: 0,
+            links: Links::default(),
             hellos: OpenHellos::default(),
-            seen_hellos: 0,
             topics: SavedTopics::default(),
             repeated_bytes: 0,
             gate: Gate::default(),
@@ -123,7 +129,7 @@ impl Recorder {
             pending: Vec::new(),
         };
         writer.add_to_ring();
-        Ok(Self(Arc::new(Mutex::new(writer))))
+        Ok(Self { writer: Arc::new(Mutex::new(writer)), conversion: Conversion::new() })
     }
 
     /// The file after which a ring would continue.
@@ -148,33 +154,47 @@ impl Recorder {
     /// When writing fails or the next file can't be created. The file then ends with a complete block, and nothing more
     /// is written.
     pub fn take(&mut self, bytes: &[u8]) -> io::Result<()> {
-        let mut writer = lock(&self.0);
-        writer.take(bytes).inspect_err(|_| writer.file = None)
+        let blocks = self.conversion.convert(bytes);
+        lock(&self.writer).take_or_fail(blocks)
     }
 
-    /// Repeats these hellos in each further pcapng file, so that it can be decrypted by itself.
-    pub fn repeat(&mut self, hellos: OpenHellos) {
-        lock(&self.0).hellos = hellos;
+    /// Takes the result of a read into a buffer, which may be the end of the capture.
+    pub(super) fn take_read(&mut self, buffer: &[u8], count: usize) -> io::Result<()> {
+        match buffer.get(..count) {
+            Some([]) if !buffer.is_empty() => self.finish(),
+            bytes => self.take(bytes.unwrap_or_default()),
+        }
+    }
+
+    /// Names the interface and the capture filter, for a program whose output doesn't.
+    pub(super) fn describe(&mut self, options: &LiveOptions) {
+        self.conversion.origin = Some((options.interface.clone(), options.filter.clone()));
+    }
+
+    /// Saves the number of dropped packets that such a program reports at its end. In a ring, nothing tells which file lacks them.
+    pub(super) fn add_drops(&mut self, drops: u64) -> io::Result<()> {
+        let mut writer = lock(&self.writer);
+        if writer.ring.is_some() { Ok(()) } else { writer.take_or_fail(&self.conversion.statistics(drops)) }
     }
 
     /// Writes no packets that are captured while this switch is stopped.
     pub fn obey(&mut self, switch: Switch) {
-        lock(&self.0).gate.switch = switch;
+        lock(&self.writer).gate.switch = switch;
     }
 
     /// Returns a handle for taking files out of the ring.
     pub fn keeper(&self) -> Keeper {
-        Keeper(self.0.clone())
+        Keeper(self.writer.clone())
     }
 
     /// Returns a handle for adding the names of topics to all files from the current one on.
     pub fn topic_saver(&self) -> TopicSaver {
-        TopicSaver(self.0.clone())
+        TopicSaver(self.writer.clone())
     }
 
     /// Ends the recording.
     pub(super) fn finish(&mut self) -> io::Result<()> {
-        let mut writer = lock(&self.0);
+        let mut writer = lock(&self.writer);
         writer.pending.clear();
         writer.lock = None;
         writer.has_ended = true;
@@ -187,11 +207,15 @@ impl Recorder {
 
 impl Drop for Recorder {
     fn drop(&mut self) {
-        lock(&self.0).has_ended = true;
+        lock(&self.writer).has_ended = true;
     }
 }
 
 impl Writer {
+    fn take_or_fail(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.take(bytes).inspect_err(|_| self.file = None)
+    }
+
     fn take(&mut self, bytes: &[u8]) -> io::Result<()> {
         if self.file.is_none() {
             return Err(self.unreported_failure.take().unwrap_or_else(|| io::Error::other("the recording has failed")));
@@ -207,9 +231,7 @@ impl Writer {
             pending.drain(..written);
         }
         self.pending = pending;
-        self.append_topics()?;
-        // Their reader lags behind, so some were in the previous file although they are only known now.
-        if self.is_sealed { Ok(()) } else { self.write_hellos() }
+        self.append_topics()
     }
 
     /// Writes the complete blocks at the start of some bytes, and returns their length.
@@ -231,6 +253,13 @@ impl Writer {
                 ends.clear();
                 from = to;
                 self.begin_next()?;
+            }
+            // The other hello may be in the previous file.
+            if let Some(line) = self.find_hellos(kind, block).filter(|_| self.number != self.first_number) {
+                self.write(bytes.get(from..to).unwrap_or_default(), &ends)?;
+                ends.clear();
+                from = to;
+                self.write_hellos(&line)?;
             }
             if let (Kind::Statistics, Format::PcapNg(order)) = (kind, self.format) {
                 self.write(bytes.get(from..to).unwrap_or_default(), &ends)?;
@@ -280,13 +309,16 @@ impl Writer {
         Ok(to)
     }
 
-    fn write_hellos(&mut self) -> io::Result<()> {
-        let (Format::PcapNg(order), true) = (self.format, self.number != self.first_number) else { return Ok(()) };
-        let lines = self.hellos.lines(&mut self.seen_hellos);
-        if lines.is_empty() {
-            return Ok(());
-        }
-        let block = pcapng::hellos(&lines, order);
+    /// The line of the connection whose hellos a block completes. A single file has no use for it.
+    fn find_hellos(&mut self, kind: Kind, block: &[u8]) -> Option<String> {
+        self.ring?;
+        let record = self.links.packet_in(self.format, kind, block)?;
+        self.hellos.packet(&Packet::again(record.link, block.get(record.data)?, record.original_length))
+    }
+
+    fn write_hellos(&mut self, lines: &str) -> io::Result<()> {
+        let (Format::PcapNg(order), false) = (self.format, lines.is_empty()) else { return Ok(()) };
+        let block = pcapng::hellos(lines, order);
         self.repeated_bytes += block.len() as u64;
         self.write(&block, &[])
     }
@@ -325,7 +357,7 @@ impl Writer {
         (self.file, self.lock) = (Some(file), lock);
         self.add_to_ring();
         (self.written, self.has_packets, self.is_sealed) = (0, false, false);
-        (self.seen_hellos, self.repeated_bytes) = (0, 0);
+        self.repeated_bytes = 0;
         let mut header = self.preamble.clone();
         let interfaces = header.split_off(self.header_length);
         if let Err(error) = self.write_header(&header).and_then(|()| self.write(&interfaces, &[])) {
@@ -335,7 +367,7 @@ impl Writer {
         }
         self.counts.begin_file();
         self.append_topics()?;
-        self.write_hellos()?;
+        self.write_hellos(&self.hellos.lines())?;
         self.keeping.as_mut().map_or(Ok(()), |keeping| keeping.follow(&path, self.number))
     }
 

@@ -7,8 +7,7 @@
 //! The terminal UI's packets wait in its own copy of the capture. They are written once, when they arrive, so a full disk
 //! can only refuse new packets, and never costs those that wait.
 //!
-//! Packets that the viewer misses can't trigger `--keep-on`, and their TLS handshakes aren't repeated in later files of
-//! a ring.
+//! Packets that the viewer misses can't trigger `--keep-on`.
 
 mod filler;
 #[cfg(test)]

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use kafkascope_base::time::Time;
 use kafkascope_os::files::Readers;
-use kafkascope_traffic::capture::{CaptureReader, LinkType};
+use kafkascope_traffic::capture::{CaptureReader, LinkType, Packet};
 use kafkascope_traffic::pcapng::{self, Resolution, Statistics, WrittenInterface, WrittenPacket};
 
 #[cfg(unix)]
@@ -77,15 +77,48 @@ fn record(path: &Path, ring: Option<Ring>, bytes: &[u8], step: usize) {
 const LENGTHS: [usize; 9] = [60, 61, 1500, 3, 40, 9000, 1, 700, 64];
 
 #[test]
-fn records_captures_unchanged() {
-    for bytes in [pcapng_of(&LENGTHS).0, pcap_of(&LENGTHS)] {
-        for step in [1, 5, 4096, bytes.len()] {
-            let folder = tempfile::tempdir().unwrap();
-            let path = folder.path().join("all.pcapng");
-            record(&path, None, &bytes, step);
-            assert!(fs::read(&path).unwrap() == bytes, "in steps of {step}");
-        }
+fn records_pcapng_unchanged() {
+    let (bytes, _) = pcapng_of(&LENGTHS);
+    for step in [1, 5, 4096, bytes.len()] {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("all.pcapng");
+        record(&path, None, &bytes, step);
+        assert!(fs::read(&path).unwrap() == bytes, "in steps of {step}");
     }
+}
+
+#[test]
+fn records_pcap_as_pcapng_with_the_same_packets() {
+    let whole = |bytes: &[u8]| {
+        let mut reader = CaptureReader::new(bytes).unwrap();
+        let copy = |it: Packet<'_>| (it.time, it.link, it.original_length, it.data.to_vec());
+        std::iter::from_fn(|| reader.next().unwrap().map(copy)).collect::<Vec<_>>()
+    };
+    let mut random = fastrand::Rng::with_seed(1);
+    for _ in 0..50 {
+        let (is_big, is_nano) = (random.bool(), random.bool());
+        let order = |word: u32| if is_big { word.to_be_bytes() } else { word.to_le_bytes() };
+        let (magic, version) =
+            (if is_nano { 0xa1b2_3c4d } else { 0xa1b2_c3d4 }, if is_big { 0x2_0004 } else { 0x4_0002 });
+        let mut bytes = [magic, version, 0, 0, 0, random.u32(1..300)].map(order).concat();
+        for second in 0..random.u32(..20) {
+            let length = random.u32(1..2000);
+            bytes.extend([1_800_000_000 + second, random.u32(..1_000_000), length, length + 4].map(order).concat());
+            bytes.extend((0..length).map(|_| random.u8(..)));
+        }
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("all.pcap");
+        record(&path, None, &bytes, random.usize(1..3000));
+        let written = fs::read(&path).unwrap();
+        assert!(written.starts_with(b"\n\r\r\n") && whole(&written) == whole(&bytes));
+    }
+}
+
+#[test]
+fn reads_the_lists_of_all_programs() {
+    let lines = ["2.eth0.7 [Up, Running]", "2. eth0.7", "eth0.7     2  up"];
+    assert_eq!(lines.map(super::listed_interface), [Some((2, "eth0.7")); 3]);
+    assert_eq!(super::listed_interface("Interface  Number  State"), None);
 }
 
 #[test]
@@ -127,7 +160,7 @@ fn ring_files_contain_every_packet_once() {
     let expected: Vec<(u8, usize)> =
         LENGTHS.iter().enumerate().map(|(number, length)| (number as u8, *length)).collect();
     let (ng, start) = pcapng_of(&LENGTHS);
-    for (bytes, preamble) in [(ng, start), (pcap_of(&LENGTHS), 24)] {
+    for (bytes, preamble) in [(ng, start), (pcap_of(&LENGTHS), 0)] {
         for step in [1, 1000, bytes.len()] {
             let folder = tempfile::tempdir().unwrap();
             let ring = Ring { size: 2000, files: None };
@@ -421,7 +454,7 @@ fn stopping_returns_remaining_packets() {
     // The recording is complete even if the feed is dropped.
     let mut live = start(&tool, &options()).unwrap();
     let path = folder.path().join("recorded");
-    live.record(Recorder::create(Readers::Owner, &path, None, false).unwrap());
+    live.record(Recorder::create(Readers::Owner, &path, None, false).unwrap(), &options());
     drop(live.into_feed());
     assert!(fs::read(&path).unwrap() == bytes);
 
@@ -459,7 +492,7 @@ fn kills_program_that_keeps_writing() {
         let mut live = start_with(&tool, &LiveOptions { buffer: 1, ..options() }, SHORT_GRACE).unwrap();
         let stop = live.stop();
         let path = folder.path().join(name).join("recorded");
-        live.record(Recorder::create(Readers::Owner, &path, None, false).unwrap());
+        live.record(Recorder::create(Readers::Owner, &path, None, false).unwrap(), &options());
         let feed = live.into_feed();
         stop.stop();
         drop(feed);

@@ -5,33 +5,18 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use kafkascope_index::scan::scan;
 use kafkascope_index::{MessageBuffer, MessageIndex};
 use kafkascope_models::inference::{self, InferenceReport, groups};
-use kafkascope_pipeline::{CaptureInput, Input, LateNameCounter, MessageInput};
+use kafkascope_pipeline::{CaptureInput, Inferrer, Input, MessageInput};
 use kafkascope_protocol::dissect::{FetchGroups, Inference, Inferences};
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_query::filter::{Filter, Matcher};
+use kafkascope_query::filter::Filter;
 
-/// Makes an input fit for its filter, and for a column of groups if its output `shows_groups`. Files get inferences when they
-/// are first needed, and streams count what they miss.
-pub fn prepare<'p>(mut input: CaptureInput<'p>, catalog: &'static Catalog, shows_groups: bool) -> CaptureInput<'p> {
-    let filter = input.filter.as_ref().map(Matcher::filter);
-    let asks_for_topics = filter.is_some_and(Filter::asks_for_topics);
-    let needs_groups = shows_groups || filter.is_some_and(Filter::asks_for_groups);
-    if input.captures.description().can_look_ahead() {
-        input = groups_on_demand(input, catalog);
-        return if asks_for_topics { topics_on_demand(input, catalog) } else { input };
-    }
-    let inferrer = match (needs_groups, asks_for_topics) {
-        (true, _) => groups::for_stream(input.catalog),
-        (false, true) => inference::for_stream(input.catalog),
-        (false, false) => return input,
-    };
-    let matcher = input.filter.as_ref().filter(|matcher| matcher.filter().needs_inferences());
-    input.late_names = Some(LateNameCounter::new(matcher.map(Matcher::for_thread), inferrer, shows_groups));
-    input
+/// What finds out at the end of a stream which `names` or `groups` it has lacked.
+pub(crate) fn for_stream<'p>(catalog: &'p Catalog, names: bool, groups: bool) -> Option<Box<dyn Inferrer<'p> + 'p>> {
+    if groups { Some(groups::for_stream(catalog)) } else { names.then(|| inference::for_stream(catalog)) }
 }
 
 /// Lets the first id that nothing else names start a pass of the models over all messages. A stream stays as it is.
-pub fn topics_on_demand<'p>(mut input: CaptureInput<'p>, catalog: &'static Catalog) -> CaptureInput<'p> {
+pub(crate) fn topics_on_demand<'p>(mut input: CaptureInput<'p>, catalog: &'static Catalog) -> CaptureInput<'p> {
     let Some(reopen) = second_pass(&input, catalog) else { return input };
     let find = move || reopen().map_or_default(|all| inference::infer(all, catalog));
     input.topics = input.topics.with_inferences(Some(Inferences::on_demand(find)));
@@ -39,7 +24,7 @@ pub fn topics_on_demand<'p>(mut input: CaptureInput<'p>, catalog: &'static Catal
 }
 
 /// Lets the first question for the group of a fetch start such a pass.
-fn groups_on_demand<'p>(mut input: CaptureInput<'p>, catalog: &'static Catalog) -> CaptureInput<'p> {
+pub(crate) fn groups_on_demand<'p>(mut input: CaptureInput<'p>, catalog: &'static Catalog) -> CaptureInput<'p> {
     let Some(reopen) = second_pass(&input, catalog) else { return input };
     let find = move || reopen().map_or_default(|all| groups::infer(all, catalog));
     input.topics = input.topics.with_fetch_groups(Some(FetchGroups::on_demand(find)));

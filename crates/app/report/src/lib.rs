@@ -13,6 +13,7 @@ pub mod findings;
 pub mod inference;
 pub mod kafka_traffic;
 pub mod pasted;
+pub mod preparation;
 mod settings;
 pub mod stats;
 mod verdict;

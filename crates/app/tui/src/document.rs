@@ -12,7 +12,7 @@ use kafkascope_live::Backlog;
 use kafkascope_pipeline::Count;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_traffic::capture::{
-    Captures, OpenError, OpenOptions, Opened, PipeFilter, Reread, expand_folders, open_input,
+    Captures, OpenError, OpenOptions, Opened, PipeFilter, Reread, StreamLimit, expand_folders, open_input,
 };
 use kafkascope_traffic::conversation;
 use kafkascope_traffic::stream::KeyLog;
@@ -90,11 +90,14 @@ pub struct InputOptions {
     pub hints: Hints,
     /// Where the first input ends.
     pub count: Option<Count<'static>>,
+    /// Where it ends if it is a stream.
+    pub limit: StreamLimit,
 }
 
 impl InputOptions {
     /// Fills an index until the captures end or `stop` is set.
-    pub(crate) fn index(&self, index: &MessageIndex<'_>, (captures, control): OpenInput, stop: &AtomicBool) {
+    pub(crate) fn index(&self, index: &MessageIndex<'_>, (mut captures, control): OpenInput, stop: &AtomicBool) {
+        captures.end_at(self.limit.clone());
         if self.has_host_names {
             captures.names().use_host_names();
         }

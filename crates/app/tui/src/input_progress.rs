@@ -116,7 +116,7 @@ impl InputProgress {
 
     /// Notes that there is nothing to read, as for pasted bytes.
     pub(crate) fn start_empty(&mut self) {
-        self.latest.status.input = InputDescription { flow: Flow::Finite, can_be_read_again: true };
+        self.latest.status.input = InputDescription::FILE;
         self.latest.status.finished = true;
     }
 

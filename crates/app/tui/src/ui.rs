@@ -205,7 +205,7 @@ impl Ui {
             ..Subject::default()
         };
         let mut options = Options { subject, filter: None, ..self.options.clone() };
-        options.input.count = None;
+        (options.input.count, options.input.limit) = Default::default();
         options.config.mouse = self.app.has_mouse();
         options.config.decimal = self.app.has_decimal_offsets();
         let index = Index::new(options.decoding.catalog).with_jobs(Some(self.app.context().index.jobs()));

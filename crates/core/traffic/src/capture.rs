@@ -30,6 +30,7 @@ mod fragments;
 mod generator;
 mod ip;
 mod layers;
+mod limit;
 mod links;
 mod multipath;
 mod names;
@@ -53,6 +54,7 @@ mod segment;
 mod segments;
 mod signals;
 mod source;
+mod stream_copies;
 mod stream_numbers;
 mod tcp_options;
 pub mod temporary;
@@ -66,7 +68,9 @@ pub use arrival::Pace;
 pub(crate) use backlog::{Backlog, Load};
 pub use built_in::BuiltInCapture;
 pub use bytes::ByteOrder;
-pub use captures::{Captures, Damage, OpenError, OpenOptions, Opened, PipeFilter, Reread, open_input};
+pub use captures::{
+    Captures, Damage, FindEnd, MAX_COPY, OpenError, OpenOptions, Opened, PipeFilter, Reread, open_input,
+};
 pub use clocks::Overlap;
 pub use container::unpacked;
 pub use counters::{PacketCounters, PayloadCounters};
@@ -76,6 +80,7 @@ pub use extras::Extras;
 pub(crate) use fingerprint::{Fingerprint, Viewpoint};
 pub use folders::{expand_folders, is_capture, with_other_extension};
 pub use generator::Generator;
+pub use limit::{EndTime, StreamLimit};
 pub(crate) use multipath::{Mapping, MultipathOption};
 pub use names::{Interface, InterfaceId, Names};
 pub use notice::{Answer, Notice, NoticeKind};
@@ -84,6 +89,7 @@ pub use packet::{Comments, CommentsAt, LinkType, Location, Packet, PacketDirecti
 pub(crate) use pcapng::HELLOS;
 #[cfg(target_os = "linux")]
 pub use pipe::enlarge_pipe;
+pub use pipe::read_pipe;
 pub use process::{Process, is_process_stamp, is_wrong_stamp};
 pub(crate) use processes::Processes;
 pub(crate) use quotes::quoted_segment;

@@ -44,6 +44,8 @@ enum State {
     Arriving,
     /// The last step was [`Step::Waiting`].
     Announced,
+    /// The [limit](Captures::end_at) of a stream has ended it.
+    AtLimit,
     Finished,
 }
 
@@ -124,6 +126,11 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
                 self.state = if self.captures.may_wait() { State::Arriving } else { State::Files };
                 self.prepare()
             }
+            State::Arriving if self.captures.is_at_limit(|| self.messages.counters().messages) => {
+                self.finish();
+                self.state = State::AtLimit;
+                Some(Step::End)
+            }
             State::Arriving if !self.captures.is_ready() => {
                 self.state = State::Announced;
                 self.check_waits();
@@ -131,7 +138,7 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
                 Some(Step::Waiting { is_stalled: self.messages.release_if_stalled(&mut self.captures, is_waiting) })
             }
             State::Announced => self.wait(),
-            State::Finished => Some(Step::End),
+            State::AtLimit | State::Finished => Some(Step::End),
             State::Files | State::Arriving => None,
         }
     }
@@ -182,9 +189,15 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
         self.state == State::Announced && !self.needs_clock()
     }
 
+    /// Whether it has ended at the [limit](Captures::end_at) of a stream.
+    pub fn is_at_limit(&self) -> bool {
+        self.state == State::AtLimit
+    }
+
     /// Ends the reading, also before the end of the captures, and passes on what is buffered.
     pub fn finish(&mut self) {
-        if std::mem::replace(&mut self.state, State::Finished) != State::Finished {
+        if !matches!(self.state, State::AtLimit | State::Finished) {
+            self.state = State::Finished;
             for secrets in self.captures.last_secrets() {
                 self.messages.learn(secrets);
             }

@@ -20,7 +20,7 @@ use kafkascope_query::row::{Cell, Pace, Row, RowBuilder};
 use kafkascope_traffic::conversation::{Event, Item, Message};
 
 use self::json::{ObjectWriter, Shape};
-use self::numbers::NumberedExchanges;
+pub use self::numbers::NumberedExchanges;
 use self::table::ExchangeTable;
 use super::format::{Format, FormatOptions};
 use super::list::layout::{Canvas, Column, Ink};

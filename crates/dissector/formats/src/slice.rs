@@ -37,6 +37,7 @@ use kafkascope_base::text::sanitize;
 use kafkascope_index::{Entry, IndexError, MessageBuffer, MessageIndex, Step};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_traffic::capture::InputDescription;
 use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::pcapng::{PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT, SLICED_FROM_FILES_COMMENT};
 use kafkascope_traffic::topic_sources::{self, Pairs};
@@ -153,7 +154,7 @@ impl<'p> Slicer<'_, 'p> {
 
     /// The comment that lets a later slice replace this one. Pipes and live traffic can't be read again, so they get none.
     fn mark(&self) -> Option<String> {
-        self.index.status().input.can_look_ahead().then(|| SLICED_FROM_FILES_COMMENT.to_owned())
+        (self.index.status().input == InputDescription::FILE).then(|| SLICED_FROM_FILES_COMMENT.to_owned())
     }
 
     /// Reports progress, and fails if the save was cancelled.

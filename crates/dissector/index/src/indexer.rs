@@ -167,7 +167,7 @@ impl<'i, 'p> Indexer<'i, 'p> {
                 break;
             }
         }
-        if stop.load(Ordering::Relaxed) {
+        if stop.load(Ordering::Relaxed) || self.reading.is_at_limit() {
             index.state_mut().status.stopped_early = true;
         }
         self.reading.finish();

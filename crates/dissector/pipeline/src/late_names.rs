@@ -4,6 +4,8 @@
 //! A stream can't be read ahead, and its messages aren't held back. So this keeps, for each combination of such topics and
 //! results of conditions, how many messages had it. At the end, the names show which of them would have had another verdict.
 
+mod early;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -20,6 +22,8 @@ use kafkascope_query::fetch_groups::needs_inference;
 use kafkascope_query::filter::{ConditionSet, Conditions, Filter, Matcher, RowBits};
 use kafkascope_traffic::conversation::{Event, Message};
 
+pub use self::early::Early;
+use self::early::EarlyMessages;
 use super::Unit;
 
 /// Beyond this many combinations, a message only counts for each of its topics, and as if its verdict was open.
@@ -58,11 +62,13 @@ pub struct Missed {
     pub groups: BTreeSet<GroupId>,
     /// The groups that a column has lacked for some fetches.
     pub unshown_groups: BTreeSet<GroupId>,
+    /// What a result at the end has got wrong or left out, with or without a filter.
+    pub early: Early,
 }
 
 impl Missed {
     pub fn is_empty(&self) -> bool {
-        self.messages == 0 && self.unshown_groups.is_empty()
+        self.messages == 0 && self.unshown_groups.is_empty() && self.early.messages == 0
     }
 
     /// Describes them, if there are any.
@@ -81,7 +87,7 @@ impl Missed {
             first_and_others(self.unshown_groups.iter().map(|group| display_text(group)), "and").map(|groups| {
                 format!("the fetches of group {groups} are shown without it, because a stream can't be read ahead")
             });
-        of_filter.into_iter().chain(of_column).reduce(|one, other| format!("{one}; {other}"))
+        of_filter.into_iter().chain(of_column).chain(self.early.note()).reduce(|one, other| format!("{one}; {other}"))
     }
 }
 
@@ -94,17 +100,26 @@ fn first_and_others(mut names: impl ExactSizeIterator<Item = String>, conjunctio
     })
 }
 
-/// Follows a stream whose filter [needs inferences](Filter::needs_inferences), or whose output shows groups.
+/// Follows a stream whose filter [needs inferences](Filter::needs_inferences), whose output shows groups, or whose result
+/// should have been that of a file.
 pub struct LateNameCounter<'p> {
-    inferrer: Box<dyn Inferrer<'p> + 'p>,
+    inferrer: Option<Box<dyn Inferrer<'p> + 'p>>,
+    early: Option<EarlyMessages<'p>>,
     verdicts: Option<OpenVerdicts<'p>>,
     /// If the output shows groups, the connections whose fetches it may have.
     shown_fetches: Option<HashSet<u64>>,
 }
 
 impl<'p> LateNameCounter<'p> {
-    pub fn new(matcher: Option<Matcher<'p>>, inferrer: Box<dyn Inferrer<'p> + 'p>, shows_groups: bool) -> Self {
-        Self { inferrer, verdicts: matcher.map(OpenVerdicts::new), shown_fetches: shows_groups.then(HashSet::default) }
+    pub fn new(matcher: Option<Matcher<'p>>, inferrer: Option<Box<dyn Inferrer<'p> + 'p>>, shows_groups: bool) -> Self {
+        let shown_fetches = shows_groups.then(HashSet::default);
+        Self { inferrer, early: None, verdicts: matcher.map(OpenVerdicts::new), shown_fetches }
+    }
+
+    /// Also counts the [`Early`] messages.
+    #[must_use]
+    pub fn with_early_messages(self) -> Self {
+        Self { early: Some(EarlyMessages::default()), ..self }
     }
 
     /// Says what the filter selects.
@@ -117,7 +132,12 @@ impl<'p> LateNameCounter<'p> {
     /// `known` are the results that the pipeline has so far, if it applies the filter itself. Only a message that
     /// `is_selected` by its number counts.
     pub(super) fn message(&mut self, message: &Message<'_, 'p>, known: Option<Conditions>, is_selected: bool) {
-        self.inferrer.message(message);
+        if let Some(inferrer) = &mut self.inferrer {
+            inferrer.message(message);
+        }
+        if let (Some(early), true) = (&mut self.early, is_selected) {
+            early.message(message);
+        }
         if let Some(verdicts) = &mut self.verdicts {
             verdicts.message(message, known, is_selected);
         }
@@ -137,21 +157,26 @@ impl<'p> LateNameCounter<'p> {
         if let (Event::Unanswered(request, ..), Some(verdicts)) = (event, &mut self.verdicts) {
             verdicts.requests.remove(request);
         }
-        self.inferrer.event(event);
+        if let Some(inferrer) = &mut self.inferrer {
+            inferrer.event(event);
+        }
     }
 
     /// `names` are those at the end of the input.
     pub(super) fn finish(self, names: &TopicNames) -> Missed {
         let verdicts = self.verdicts.filter(|verdicts| !verdicts.counts.is_empty());
         let shown_fetches = self.shown_fetches.unwrap_or_default();
-        if verdicts.is_none() && shown_fetches.is_empty() {
+        // The inference looks things up too.
+        let early = self.early.map(|early| early.of_lookups(names));
+        if verdicts.is_none() && shown_fetches.is_empty() && early.is_none() {
             return Missed::default();
         }
-        let Inferred { topics, groups } = self.inferrer.finish(names);
+        let Inferred { topics, groups } = self.inferrer.map_or_default(|inferrer| inferrer.finish(names));
         let names = names.clone().with_inferences(Some(Inferences::new(topics)));
         let shown = shown_fetches.iter().filter_map(|connection| groups.get(connection));
         Missed {
             unshown_groups: shown.flat_map(ConnectionGroups::all).cloned().collect(),
+            early: early.map_or_default(|early| early.finish(&names)),
             ..verdicts.map_or_default(|verdicts| verdicts.finish(&names, &groups))
         }
     }

@@ -42,7 +42,7 @@ use kafkascope_traffic::capture::{Captures, Damage, Notice, PacketCounters, Payl
 pub use kafkascope_traffic::conversation::UNKNOWN_PROTOCOL;
 use kafkascope_traffic::conversation::{self, Event, Message, ProxyCounters};
 use kafkascope_traffic::stream::{self, KeyLog, Spans, TlsCounters, Transport};
-pub use late_names::{Inferred, Inferrer, LateNameCounter, Missed};
+pub use late_names::{Early, Inferred, Inferrer, LateNameCounter, Missed};
 pub use ordered::fill_in_order;
 pub use relay::run_relayed;
 pub use selection::{Numbers, Selection};
@@ -320,7 +320,7 @@ pub struct CaptureInput<'p> {
     pub jobs: NonZeroUsize,
     /// Finds the offsets and fates of batches. Reports of records need it.
     pub batch_outcomes: Option<NewBatchOutcomes>,
-    /// For a stream whose filter asks for topics or groups, or whose output shows groups.
+    /// Counts what a stream has judged or shown before it knew enough.
     pub late_names: Option<LateNameCounter<'p>>,
     /// Damage that the caller found when it looked for the first packet.
     pub early_damage: Vec<Damage>,
@@ -380,6 +380,8 @@ pub struct Summary {
     pub interrupted_pipes: u64,
     /// The captures were not read to their end, because all selected messages were found.
     pub stopped_early: bool,
+    /// A stream has ended at its [limit](Captures::end_at).
+    pub is_at_limit: bool,
     /// Describes the selected messages that the captures don't have.
     pub unavailable: Option<String>,
     /// Why the filter matched nothing, if it didn't.

@@ -150,6 +150,7 @@ impl<'q, 'p> Reader<'q, 'p> {
             self.reading.messages.notices(|sink, notice| sink.destination.notice(notice));
         }
         self.reading.finish();
+        let is_at_limit = self.reading.is_at_limit();
         let Reading { captures, messages: session, .. } = &mut self.reading;
         session.transports(|sink, transport| sink.destination.transport(transport));
         let spans = session.take_spans();
@@ -178,6 +179,7 @@ impl<'q, 'p> Reader<'q, 'p> {
             forwarded,
             drops,
             stopped_early,
+            is_at_limit,
             unavailable,
             no_match,
             topics,

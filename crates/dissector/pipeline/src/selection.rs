@@ -25,6 +25,11 @@ impl Numbers {
         self.last
     }
 
+    /// The highest number of all ranges. `None` if there are none, or one has no end.
+    pub fn last_of(ranges: &[Self]) -> Option<u64> {
+        ranges.iter().try_fold(None, |highest, range| Some(highest.max(Some(range.last?))))?
+    }
+
     pub fn contains(self, number: u64) -> bool {
         self.first <= number && self.last.is_none_or(|last| number <= last)
     }

@@ -48,12 +48,6 @@ impl TopicSaver {
     pub fn size(&self) -> u64 {
         lock(&self.0).topics.comments.iter().map(|comment| comment.len() as u64).sum()
     }
-
-    /// Whether there are names, but the capture has turned out to be in a format without comments.
-    pub fn lacks_comments(&self) -> bool {
-        let writer = lock(&self.0);
-        !writer.topics.comments.is_empty() && matches!(writer.format, Format::Pcap(_) | Format::Other)
-    }
 }
 
 impl SavedTopics {

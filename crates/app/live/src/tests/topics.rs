@@ -37,7 +37,6 @@ fn a_file_starts_with_the_names_so_far() {
         }
         assert_eq!(header_comments(&path), topic_sources::comments(&topics(0..3)));
         assert_eq!(packets(&fs::read(&path).unwrap()), packets(&bytes));
-        assert!(!recorder.topic_saver().lacks_comments());
     }
 }
 
@@ -136,16 +135,15 @@ fn names_have_the_byte_order_of_the_capture() {
 }
 
 #[test]
-fn pcap_stays_as_it_is() {
+fn a_recording_of_pcap_has_names_too() {
     let bytes = pcap_of(&LENGTHS);
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("a.pcap");
     let mut recorder = Recorder::create(Readers::Owner, &path, None, false).unwrap();
     let saver = recorder.topic_saver();
     recorder.take(&bytes[..200]).unwrap();
-    assert!(!saver.lacks_comments());
     saver.save(&topics(0..2));
     recorder.take(&bytes[200..]).unwrap();
-    assert!(saver.lacks_comments());
-    assert!(fs::read(&path).unwrap() == bytes);
+    assert_eq!(saved(&path), topics(0..2));
+    assert_eq!(packets(&fs::read(&path).unwrap()), packets(&bytes));
 }

@@ -180,6 +180,8 @@ struct Report {
     first_broker: Option<SocketAddr>,
     brokers_of_ids: Vec<(TopicId, SocketAddr)>,
     cluster_ids: Vec<Arc<[u8]>>,
+    has_lacked_cluster_id: bool,
+    has_asked_for_broker: bool,
 }
 
 /// The topics of a fetch session.

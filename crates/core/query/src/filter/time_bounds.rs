@@ -11,8 +11,7 @@ impl Filter {
     /// A range between two times of day applies to every day, and may include midnight. A single bound is
     /// [one moment](TimeRange::resolve).
     pub fn resolve_times(&mut self, first: Time, reaches: Reaches<'_>) {
-        let has_bound = |is_lower| self.conditions.iter().any(|condition| daily_bound(condition, is_lower).is_some());
-        let has_range = has_bound(true) && has_bound(false);
+        let has_range = self.has_daily_range();
         wrap_at_midnight(&self.expression, &mut self.conditions);
         for Condition { field, operator, values } in &mut self.conditions {
             for value in values {
@@ -25,6 +24,16 @@ impl Filter {
                 }
             }
         }
+    }
+
+    /// Whether a time repeats each day in this filter, instead of being one moment.
+    pub fn repeats_daily(&self, time: TimeRange) -> bool {
+        matches!(time.origin, Origin::Daily(_)) && self.has_daily_range()
+    }
+
+    fn has_daily_range(&self) -> bool {
+        let has_bound = |is_lower| self.conditions.iter().any(|condition| daily_bound(condition, is_lower).is_some());
+        has_bound(true) && has_bound(false)
     }
 
     /// Says that a range includes midnight, because its bounds may only have been swapped.

@@ -8,16 +8,17 @@ use kafkascope_base::time::Time;
 
 use super::container::Input;
 use super::description::{Flow, InputDescription};
+use super::file::CaptureFile;
 use super::pipe::Pipe;
 
 /// How the bytes of a capture arrive.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) enum Arrival {
     /// They are all there.
     File,
     FollowedFile,
-    /// Standard input is a regular file.
-    Redirected,
+    /// Standard input is a regular file. It is given if the capture begins at its first byte.
+    Redirected(Option<Arc<CaptureFile>>),
     /// `waited` is the time for which results have been held back for it.
     Pipe {
         pipe: Arc<Pipe>,
@@ -26,13 +27,21 @@ pub(super) enum Arrival {
     },
     /// Any reader. It can't say whether it has more bytes.
     Reader(Pace),
-    /// They are all in the temporary copy of a pipe. `has_failed` if an error that was reported has ended that.
-    Copied {
-        is_interrupted: bool,
-        has_failed: bool,
-    },
+    /// They are all in a file that can't be opened again, such as the temporary copy of a stream.
+    Copied(CopyEnd),
     /// An interface or a proxy.
     Live,
+}
+
+/// How the stream of a copy has ended.
+#[derive(Debug, Clone)]
+pub(super) enum CopyEnd {
+    Complete,
+    /// A request to stop has ended a pipe, maybe within a packet.
+    Interrupted,
+    /// The same for a followed file, which has no other end.
+    Followed,
+    Failed(Arc<io::Error>),
 }
 
 /// Results wait this long in all for a program that writes an old capture into a pipe.
@@ -51,9 +60,10 @@ impl Arrival {
 
     pub(super) fn description(&self, has_ended: bool) -> InputDescription {
         let flow = match self {
-            Self::File | Self::Copied { .. } => return InputDescription::FILE,
+            Self::File => return InputDescription::FILE,
+            Self::Copied(_) => return InputDescription::COPY,
             Self::FollowedFile => return InputDescription::FOLLOWED_FILE,
-            Self::Redirected => Flow::Finite,
+            Self::Redirected(_) => Flow::Finite,
             Self::Live => Flow::Stream,
             Self::Pipe { pace, .. } | Self::Reader(pace) if pace.is_stream() || self.is_interrupted() => Flow::Stream,
             Self::Pipe { .. } | Self::Reader(_) if has_ended => Flow::Finite,
@@ -66,7 +76,7 @@ impl Arrival {
     pub(super) fn pace(&self) -> Option<&Pace> {
         match self {
             Self::Pipe { pace, .. } | Self::Reader(pace) => Some(pace),
-            Self::File | Self::FollowedFile | Self::Redirected | Self::Copied { .. } | Self::Live => None,
+            Self::File | Self::FollowedFile | Self::Redirected(_) | Self::Copied(_) | Self::Live => None,
         }
     }
 
@@ -83,7 +93,7 @@ impl Arrival {
     pub(super) fn is_interrupted(&self) -> bool {
         match self {
             Self::Pipe { pipe, .. } => pipe.is_interrupted(),
-            Self::Copied { is_interrupted, .. } => *is_interrupted,
+            Self::Copied(end) => matches!(end, CopyEnd::Interrupted),
             _ => false,
         }
     }
@@ -91,7 +101,7 @@ impl Arrival {
     /// Whether the next bytes may take long. `last_packet` is the time of the one before them.
     pub(super) fn is_stalled(&mut self, last_packet: Time) -> bool {
         let (pipe, waited) = match self {
-            Self::File | Self::Redirected | Self::Copied { .. } => return false,
+            Self::File | Self::Redirected(_) | Self::Copied(_) => return false,
             Self::Reader(_) => return is_recent(last_packet),
             Self::FollowedFile | Self::Live => return true,
             Self::Pipe { pipe, .. } if pipe.is_readable(Duration::ZERO) => return false,

@@ -12,6 +12,7 @@ use std::time::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 
+pub use self::copying::{FindEnd, MAX_COPY};
 use self::input::Input;
 pub use self::opening::{OpenOptions, Opened, PipeFilter, open_input};
 use super::arrival::{Arrival, Pace};
@@ -24,9 +25,8 @@ use super::pipe::{self, Pipe};
 use super::preview::Previewable;
 use super::rewindable::Rewindable;
 use super::source::{FileReader, Source, Spool, Spooled};
-use super::{CaptureError, CaptureReader, InputDescription, Location, Names, Packet, Poll};
+use super::{CaptureError, CaptureReader, Flow, InputDescription, Location, Names, Packet, Poll, StreamLimit};
 use crate::decisions::DecisionLog;
-use crate::stream::OpenHellos;
 
 mod copying;
 mod input;
@@ -64,6 +64,8 @@ pub struct Captures {
     packets: u64,
     /// This exceeds `packets` if other blocks have taken numbers.
     last_number: u64,
+    last_time: Time,
+    limit: StreamLimit,
     /// Total length of all captures; None if one isn't a regular file or is compressed.
     length: Option<u64>,
     /// If set, files are followed as they grow until this is true.
@@ -71,7 +73,6 @@ pub struct Captures {
     names: Names,
     order: Order,
     meter: Arc<AtomicU64>,
-    open_hellos: Option<OpenHellos>,
     system_buffer: Option<u64>,
     spool_limit: Option<u64>,
     pipe_filter: Option<Arc<dyn PipeFilter>>,
@@ -173,11 +174,12 @@ impl Captures {
             meter: Arc::default(),
             packets: 0,
             last_number: 0,
+            last_time: Time::default(),
+            limit: StreamLimit::default(),
             length: Some(0),
             stop_following: None,
             names: Names::default(),
             order: Order::Unknown,
-            open_hellos: None,
             system_buffer: None,
             spool_limit: None,
             pipe_filter: None,
@@ -268,7 +270,7 @@ impl Captures {
             if is_standard_input(path.as_ref()) {
                 let file = pipe::standard_input().map_err(cannot_open("-"))?;
                 let arrival =
-                    if pipe::is_regular(&file) { Arrival::Redirected } else { Arrival::pipe(Pipe::new(file)) };
+                    if pipe::is_regular(&file) { Arrival::Redirected(None) } else { Arrival::pipe(Pipe::new(file)) };
                 // The caller may have left bytes in the buffer of `stdin`.
                 self.add_arriving("-", Box::new(io::stdin()), arrival, reread)?;
             } else {
@@ -369,10 +371,15 @@ impl Captures {
         self.log = DecisionLog::of_main_pass();
         self.length = None;
         self.add(copy, Previewable::new(Box::new(reader)), None)?;
-        if let Some(input) = self.inputs.last_mut() {
-            input.arrival = Arrival::Live;
-        }
+        self.set_arrival(Arrival::Live);
         Ok(())
+    }
+
+    /// Says how the capture arrives that was added last.
+    fn set_arrival(&mut self, arrival: Arrival) {
+        if let Some(input) = self.inputs.last_mut() {
+            input.arrival = arrival;
+        }
     }
 
     fn add_arriving(
@@ -494,7 +501,7 @@ impl Captures {
         let Some(input) = self.inputs.get_mut(usize::from(capture)) else { return Ok(None) };
         let Some(packet) = input.next(self.last_number)? else { return Ok(None) };
         self.packets += 1;
-        self.last_number = packet.number;
+        (self.last_number, self.last_time) = (packet.number, packet.time);
         let place = Location { source: capture, capture, ..packet.place };
         Ok(Some(Packet { place, ..packet }))
     }
@@ -583,6 +590,23 @@ impl Captures {
         self.system_buffer = Some(bytes);
     }
 
+    /// Lets a [reading](crate::reading::Reading) of streams end at a limit. Complete files are read to their end.
+    pub fn end_at(&mut self, limit: StreamLimit) {
+        if self.description().flow != Flow::Finite {
+            self.limit = limit;
+        }
+    }
+
+    /// Whether a [limit](Captures::end_at) applies.
+    pub fn has_limit(&self) -> bool {
+        self.limit.is_set()
+    }
+
+    /// Whether the last packet has reached that limit, after so many messages.
+    pub(crate) fn is_at_limit(&self, messages: impl FnOnce() -> u64) -> bool {
+        self.limit.is_set() && self.packets > 0 && self.limit.is_reached(self.last_number, self.last_time, messages())
+    }
+
     /// Limits the temporary copy of each capture that is added afterwards, see `Spool::with_limit`.
     pub fn limit_spools(&mut self, bytes: u64) {
         self.spool_limit = Some(bytes);
@@ -590,15 +614,6 @@ impl Captures {
 
     pub(crate) fn backlog(&self) -> Option<Backlog> {
         self.system_buffer.map(Backlog::new)
-    }
-
-    /// Sets where the reader stores the hello messages of open TLS 1.2 connections.
-    pub fn keep_hellos(&mut self, hellos: OpenHellos) {
-        self.open_hellos = Some(hellos);
-    }
-
-    pub(crate) fn open_hellos(&self) -> Option<&OpenHellos> {
-        self.open_hellos.as_ref()
     }
 
     /// Whether the next packet may take long, so that results shouldn't wait for it. `last_packet` is the time of the

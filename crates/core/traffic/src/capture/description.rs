@@ -7,6 +7,8 @@ pub struct InputDescription {
     pub flow: Flow,
     /// Opening it again gives the same packets. A temporary copy of a pipe doesn't count.
     pub can_be_read_again: bool,
+    /// Its packets are in files, which may be temporary copies, before they are read.
+    pub is_stored: bool,
 }
 
 /// How packets arrive. Only [`Flow::Opening`] ever changes.
@@ -22,16 +24,18 @@ pub enum Flow {
 }
 
 impl InputDescription {
-    pub(super) const FILE: Self = Self { flow: Flow::Finite, can_be_read_again: true };
-    pub(super) const FOLLOWED_FILE: Self = Self { flow: Flow::Stream, can_be_read_again: true };
+    /// A complete file.
+    pub const FILE: Self = Self { flow: Flow::Finite, can_be_read_again: true, is_stored: true };
+    pub(super) const FOLLOWED_FILE: Self = Self { flow: Flow::Stream, ..Self::FILE };
+    pub(super) const COPY: Self = Self { can_be_read_again: false, ..Self::FILE };
 
     pub(super) fn read_once(flow: Flow) -> Self {
-        Self { flow, can_be_read_again: false }
+        Self { flow, can_be_read_again: false, is_stored: false }
     }
 
     /// Whether later packets can be examined before the first one is processed, as filters of time do.
     pub fn can_look_ahead(self) -> bool {
-        self.flow == Flow::Finite && self.can_be_read_again
+        self.flow == Flow::Finite && self.is_stored
     }
 
     /// Whether traffic may be lost for good unless it is saved.
@@ -47,7 +51,8 @@ impl InputDescription {
                 (Flow::Opening, _) | (_, Flow::Opening) => Flow::Opening,
                 (Flow::Finite, Flow::Finite) => Flow::Finite,
             };
-            Self { flow, can_be_read_again: all.can_be_read_again && next.can_be_read_again }
+            let can_be_read_again = all.can_be_read_again && next.can_be_read_again;
+            Self { flow, can_be_read_again, is_stored: all.is_stored && next.is_stored }
         })
     }
 }

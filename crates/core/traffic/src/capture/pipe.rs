@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use super::container::Input;
+use super::container::{Input, unpacked};
 
 /// The size of an enlarged pipe: the default of `/proc/sys/fs/pipe-max-size`.
 const CAPACITY: usize = 1 << 20;
@@ -83,6 +83,17 @@ impl Read for PipeReader {
         }
         Ok(count)
     }
+}
+
+/// Waits for the writer of a named pipe, or of standard input for `-`, and returns its decompressed bytes. They end soon after
+/// `stop` is set.
+///
+/// # Errors
+/// If it can't be opened or read.
+pub fn read_pipe(path: &Path, stop: &Arc<AtomicBool>) -> io::Result<Box<dyn Read + Send>> {
+    let file = if path.as_os_str() == "-" { Some(standard_input()?) } else { open(path, stop)? };
+    let Some(file) = file else { return Ok(Box::new(io::empty())) };
+    Ok(unpacked(Pipe::new(file).reader(Some(Arc::clone(stop))))?.0)
 }
 
 /// Lets a pipe hold more than the default of 64 KiB, which can be a single packet. Does nothing for other files.

@@ -14,7 +14,7 @@ use super::Location;
 use super::copies::FileCopy;
 use super::file::{CaptureFile, FileState};
 use super::positioned::{read_some_at, read_up_to, write_some_at};
-use super::temporary::{BUDGET, Budget, Share, private_file};
+use super::temporary::{BUDGET, Budget, Share, in_folder, private_file};
 
 /// An input that several threads can read at any position.
 #[derive(Clone, Debug)]
@@ -320,6 +320,22 @@ impl Spool {
         Ok(start)
     }
 
+    /// As [`Spool::append`], if it then has at most `max_size` bytes. Even its first bytes have to fit the budget.
+    pub(super) fn append_within(&mut self, bytes: &[u8], max_size: u64) -> io::Result<u64> {
+        let is_unchecked = self.next_check == CHECK_EVERY;
+        let length = bytes.len() as u64;
+        if self.length + length > max_size || is_unchecked && self.extent.share.room(&self.file) < length {
+            return Err(self.run_out_of_space(&io::ErrorKind::StorageFull.into()));
+        }
+        self.append(bytes)
+    }
+
+    /// Removes what a failed [`Spool::append`] has left in the file, for those who read that to its end.
+    pub(super) fn drop_partial_write(&self) {
+        // If it stays, they find a packet that can't be read again, and say so.
+        let _ = self.file.set_len(self.length);
+    }
+
     /// What unread bytes will add to the other spools, if they are like those that were read.
     fn expected_in_others(&self, unread: u64) -> u64 {
         let read = self.length.saturating_sub(unread).max(1);
@@ -332,7 +348,8 @@ impl Spool {
         self.extent.share.size()
     }
 
-    fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+    /// Writes at an offset, where there may be bytes already.
+    pub(super) fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         let mut done = 0;
         while done < bytes.len() {
             let (position, length) = self.extent.place(offset + done as u64, bytes.len() - done);
@@ -341,7 +358,7 @@ impl Spool {
                 Ok(count) => done += count,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) if is_lack_of_space(&error) => return Err(self.run_out_of_space(&error)),
-                Err(error) => return Err(error),
+                Err(error) => return Err(in_folder(&error)),
             }
         }
         Ok(())
@@ -350,16 +367,7 @@ impl Spool {
     /// Notes that bytes were refused, and returns an error that says what to do.
     fn run_out_of_space(&self, cause: &io::Error) -> io::Error {
         self.extent.is_out_of_space.store(true, Ordering::Relaxed);
-        let folder = std::env::temp_dir();
-        let folder = folder.display();
-        let text = match cause.kind() {
-            io::ErrorKind::QuotaExceeded => format!("your quota in {folder} is used up; set TMPDIR to another disk"),
-            io::ErrorKind::FileTooLarge => {
-                format!("a file in {folder} can't be any larger; check `ulimit -f` and TMPDIR")
-            }
-            _ => format!("not enough space in {folder}; set TMPDIR to a folder on a larger disk"),
-        };
-        io::Error::new(cause.kind(), text)
+        in_folder(cause)
     }
 
     /// Appends bytes to a spool, if there is one, and returns their location. The number is that of its source.

@@ -10,11 +10,25 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// Creates a file in the folder for temporary files that only its owner can read. It has no name, so the system removes
 /// it when the process ends.
 pub fn private_file() -> io::Result<File> {
-    let file = tempfile::tempfile()?;
+    let file = tempfile::tempfile().map_err(|error| in_folder(&error))?;
     // On Linux, it has the mode of any new file. Some file systems have no modes.
     #[cfg(unix)]
     let _ = file.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o600));
     Ok(file)
+}
+
+/// Adds the place and the remedy to an error of a temporary file.
+pub(super) fn in_folder(error: &io::Error) -> io::Error {
+    let folder = std::env::temp_dir();
+    let folder = folder.display();
+    let text = match error.kind() {
+        io::ErrorKind::StorageFull => format!("not enough space in {folder}; set TMPDIR to a folder on a larger disk"),
+        io::ErrorKind::QuotaExceeded => format!("your quota in {folder} is used up; set TMPDIR to another disk"),
+        io::ErrorKind::FileTooLarge => format!("a file in {folder} can't be any larger; check `ulimit -f` and TMPDIR"),
+        io::ErrorKind::NotFound => format!("there is no folder {folder}; set TMPDIR to another one"),
+        _ => format!("{error} in {folder}; set TMPDIR to another folder"),
+    };
+    io::Error::new(error.kind(), text)
 }
 
 /// The bytes that are free on the disk of a file. `u64::MAX` if there is no known limit.

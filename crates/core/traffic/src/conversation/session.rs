@@ -216,9 +216,6 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         if captures.must_keep_up() {
             self.tls_stage().never_wait();
         }
-        if let Some(hellos) = captures.open_hellos() {
-            self.tls_stage().keep_hellos(hellos.clone());
-        }
     }
 
     /// Adds lines of a key log that don't belong to a packet.

@@ -6,7 +6,7 @@ use kafkascope_query::exchange::Exchange;
 use kafkascope_traffic::conversation::Message;
 
 #[derive(Debug, Clone)]
-pub(super) struct NumberedExchanges {
+pub struct NumberedExchanges {
     /// Empty for all exchanges.
     ranges: Vec<Numbers>,
     /// How many of the numbers haven't been in a complete exchange yet. `None` if they have no end.
@@ -14,7 +14,7 @@ pub(super) struct NumberedExchanges {
 }
 
 impl NumberedExchanges {
-    pub(super) fn new(mut ranges: Vec<Numbers>) -> Self {
+    pub fn new(mut ranges: Vec<Numbers>) -> Self {
         ranges.sort_unstable_by_key(|range| range.first());
         let outstanding = if ranges.is_empty() { None } else { count_distinct(&ranges) };
         Self { ranges, outstanding }
@@ -40,13 +40,13 @@ impl NumberedExchanges {
     }
 
     /// Takes note of a complete exchange, and returns whether it is selected.
-    pub(super) fn accept<T>(&mut self, exchange: &Exchange<T>) -> bool {
+    pub fn accept<T>(&mut self, exchange: &Exchange<T>) -> bool {
         let selected = exchange.halves().filter(|half| self.contains(half.link.number)).count() as u64;
         self.outstanding = self.outstanding.map(|outstanding| outstanding.saturating_sub(selected));
         selected > 0
     }
 
-    pub(super) fn is_done(&self) -> bool {
+    pub fn is_done(&self) -> bool {
         self.outstanding == Some(0)
     }
 }

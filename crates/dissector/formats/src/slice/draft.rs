@@ -31,7 +31,8 @@ impl<'a> Draft<'a> {
     pub(super) fn new(target: Target<'a>) -> io::Result<Self> {
         let mut draft = Self::unchecked(target);
         if draft.target.unpublished.is_none() {
-            draft.temporary = Some(private_file().map_err(|error| temporary_error(&error))?);
+            draft.temporary =
+                Some(private_file().map_err(|error| io::Error::other(format!("{error}, or write to a regular file")))?);
         }
         Ok(draft)
     }

@@ -40,9 +40,15 @@ impl TopicNames {
             return read_until(ahead, &|_| false).known_broker(server).unwrap_or_default();
         }
         let ahead = self.read_ahead(&|_| false);
+        self.report().has_asked_for_broker = true;
         // The messages may have overtaken a look-ahead that has stopped at its limit.
         let latest = ahead.as_ref().filter(|ahead| ahead.version >= self.version).unwrap_or(self);
         latest.known_broker(server).unwrap_or_default()
+    }
+
+    /// Whether a [broker](TopicNames::broker) was looked up in what may be only a part of the capture.
+    pub fn has_asked_for_broker(&self) -> bool {
+        self.report().has_asked_for_broker
     }
 
     /// A [fork](TopicNames::fork) that has all its brokers from a reader of the whole capture, which only starts if somebody

@@ -88,7 +88,16 @@ impl TopicNames {
         if cluster == ClusterKey::UNKNOWN {
             return None;
         }
-        known(self).or_else(|| known(&self.read_ahead(&|names| known(names).is_some())?))
+        let id = known(self).or_else(|| known(&self.read_ahead(&|names| known(names).is_some())?));
+        if id.is_none() {
+            self.report().has_lacked_cluster_id = true;
+        }
+        id
+    }
+
+    /// Whether the id of a cluster was looked up before it was known.
+    pub fn has_lacked_cluster_id(&self) -> bool {
+        self.report().has_lacked_cluster_id
     }
 
     /// Whether clusters or their servers were ignored because there were too many.

@@ -3,7 +3,7 @@
 //! A file takes about 1 kB while it isn't being read, and 512 kB while it is. So memory only adds up for files that
 //! overlap in time.
 
-use std::io;
+use std::io::{self, Read};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use std::time::Duration;
 use kafkascope_base::time::Time;
 
 use super::Damage;
-use crate::capture::arrival::Arrival;
+use crate::capture::arrival::{Arrival, CopyEnd};
 use crate::capture::background::ReadAhead;
 use crate::capture::clocks::Alignment;
 use crate::capture::container::{Filling, Input as BoxedReader, unpacked};
@@ -20,6 +20,7 @@ use crate::capture::file::CaptureFile;
 use crate::capture::preview::{Preview, Previewable};
 use crate::capture::rewindable::Rewindable;
 use crate::capture::source::{FileReader, Source};
+use crate::capture::stream_copies::Failure;
 use crate::capture::waiting::{Arrived, Waitable};
 use crate::capture::{CaptureError, CaptureReader, InputDescription, Packet};
 
@@ -31,7 +32,7 @@ pub(super) struct Input {
     pub(super) source: Source,
     /// The regular file that it is in, possibly compressed.
     pub(super) file: Option<Arc<CaptureFile>>,
-    /// The bytes of a pipe, until its first packet is read. See [`Captures::into_copies`](super::Captures::into_copies).
+    /// The bytes of a pipe, until its first packet is read.
     pub(super) start: Option<Rewindable>,
     /// If set, the capture may grow until this is true.
     stop_following: Option<Arc<AtomicBool>>,
@@ -113,6 +114,20 @@ impl Input {
         self.arrival.description(self.stage == Stage::Ended)
     }
 
+    /// The file that has all of its bytes already.
+    pub(super) fn complete_file(&self) -> Option<Arc<CaptureFile>> {
+        match &self.arrival {
+            Arrival::File => self.file.clone(),
+            Arrival::Redirected(file) => file.clone(),
+            _ => None,
+        }
+    }
+
+    /// The decompressed bytes of a pipe or a followed file, from their start. No packet may have been read.
+    pub(super) fn take_stream(&mut self) -> io::Result<BoxedReader> {
+        self.start.take().and_then(Rewindable::rewind).map_or_else(|| self.open(Stage::Probing), Ok)
+    }
+
     /// Prepares for [`Input::next`], after [`Input::peek_time`] has found a packet.
     #[inline]
     pub(super) fn begin(&mut self) -> Result<(), CaptureError> {
@@ -150,7 +165,7 @@ impl Input {
 
     /// Waits until the next packet or the end has arrived. Returns false if no byte has come for this long.
     pub(super) fn wait(&mut self, timeout: Duration) -> bool {
-        let is_all_there = matches!(self.arrival, Arrival::File | Arrival::Redirected | Arrival::Copied { .. });
+        let is_all_there = matches!(self.arrival, Arrival::File | Arrival::Redirected(_) | Arrival::Copied(_));
         if is_all_there || !matches!(self.stage, Stage::Probing | Stage::Reading) {
             return true;
         }
@@ -199,6 +214,9 @@ impl Input {
         file.verify()?;
         let bytes = FileReader::new(Arc::clone(file), self.stop_following.clone());
         let (mut reader, is_compressed) = unpacked(Box::new(bytes))?;
+        if let Arrival::Copied(CopyEnd::Failed(error)) = &self.arrival {
+            reader = Box::new(reader.chain(Failure(Arc::clone(error))));
+        }
         if stage == Stage::Probing {
             return Ok(reader);
         }
@@ -212,12 +230,12 @@ impl Input {
     }
 }
 
-/// Whether an error is only due to the end of a file that was followed, or of a pipe that was interrupted or has failed.
+/// Whether an error is only due to the end of a file that was followed, or of a pipe that was interrupted.
 #[cold]
 fn is_end(error: &CaptureError, is_followed: bool, arrival: &Arrival) -> bool {
     match error {
         CaptureError::Truncated { .. } => {
-            is_followed || arrival.is_interrupted() || matches!(arrival, Arrival::Copied { has_failed: true, .. })
+            is_followed || arrival.is_interrupted() || matches!(arrival, Arrival::Copied(CopyEnd::Followed))
         }
         // That is how decompression reports it.
         CaptureError::Io { source, .. } => source.kind() == io::ErrorKind::UnexpectedEof && arrival.is_interrupted(),

@@ -11,6 +11,7 @@ use super::{
     BoxedReader, Captures, OpenError, Reread, cannot_open, cannot_spool, check_standard_input, is_standard_input,
 };
 use crate::capture::arrival::Arrival;
+use crate::capture::file::CaptureFile;
 use crate::capture::pipe::{self, Pipe};
 use crate::capture::rewindable::Rewindable;
 use crate::capture::{BuiltInCapture, CaptureError, Flow, InputDescription, expand_folders};
@@ -95,6 +96,12 @@ impl InputDescription {
     }
 }
 
+/// A regular file of which nothing has been read yet.
+fn unread(mut file: &File) -> Option<Arc<CaptureFile>> {
+    file.stream_position().ok().filter(|position| *position == 0)?;
+    CaptureFile::kept(Arc::new(file.try_clone().ok()?)).ok().map(Arc::new)
+}
+
 /// What became of one path.
 enum Addition {
     Accepted,
@@ -110,7 +117,8 @@ impl Captures {
         if is_standard_input(path) {
             let file = pipe::standard_input().map_err(cannot_open(name))?;
             if pipe::is_regular(&file) {
-                return self.add_or_rewind(name, Box::new(file), Arrival::Redirected, options.reread);
+                let arrival = Arrival::Redirected(unread(&file));
+                return self.add_or_rewind(name, Box::new(file), arrival, options.reread);
             }
             return self.add_pipe(name, file, options);
         }

@@ -128,11 +128,22 @@ fn a_live_capture_beyond_the_limit_of_its_copy_stays_live_and_whole() {
     for (limit, is_copied) in [(u64::MAX, true), (1 << 20, false)] {
         let mut live = Captures::new();
         live.add_live("a", Cursor::new(pcap(&seconds)), Reread::No).unwrap();
-        let (mut captures, damage) = live.into_copies(Reread::No, limit).unwrap();
+        let mut captures = live.into_copies(Reread::No, limit, None).unwrap();
         assert_eq!((captures.description().can_look_ahead(), captures.is_live()), (is_copied, !is_copied));
-        assert!(damage.is_empty());
         assert!(all(&mut captures).into_iter().eq((0..300_000_u64).map(|second| (second + 1, 0, second as u8))));
     }
+}
+
+#[test]
+fn a_copy_ends_with_the_packet_that_has_reached_a_limit() {
+    let (sender, silent) = pipe();
+    sender.send(pcap(&[1, 2, 3, 4, 5])).unwrap();
+    let mut live = Captures::new();
+    live.add_live("a", silent, Reread::No).unwrap();
+    let find_end = |mut watched: Captures| (0..3).all(|_| watched.next().unwrap().is_some()).then_some(3);
+    let mut captures = live.into_copies(Reread::No, u64::MAX, Some(&find_end)).unwrap();
+    assert_eq!(all(&mut captures.opener().unwrap()().unwrap()).len(), 3);
+    assert_eq!(all(&mut captures), [(1, 0, 1), (2, 0, 2), (3, 0, 3)]);
 }
 
 #[test]

@@ -7,7 +7,6 @@ use kafkascope_base::time::Time;
 use super::context::{Context, Failure};
 use super::event::Event;
 use super::handshake::{Hello, HelloReader, ServerHello};
-use super::hellos::Hellos;
 use super::key_material::Random;
 use super::keys::Decryptor;
 use super::outline::Alert;
@@ -50,7 +49,6 @@ struct Progress {
     is_1_2: bool,
     /// The capture has brought them along.
     has_kept_hellos: bool,
-    has_passed_hellos_on: bool,
     /// A search has found a whole record to try, or none at all.
     has_records: Option<bool>,
     /// Queued data was dropped to make room.
@@ -218,13 +216,6 @@ impl TlsConnection {
                 context.trace(id, TlsTrace::Unencrypted);
             }
             return self.fail(context, Failure::Unsupported(hello.tls()));
-        }
-        if let Some((open, numbers)) = context.open_hellos.as_mut().filter(|_| hello.version == TlsVersion::TLS_1_2)
-            && !std::mem::replace(&mut self.progress.has_passed_hellos_on, true)
-            && let [client, server] = [client, client.opposite()].map(|side| self.connection.sender(side))
-            && let Some(number) = open.add(&Hellos { client, server, random, answer: hello })
-        {
-            numbers.insert(id, number);
         }
         if !context.keys.has_sources() {
             return self.fail(context, Failure::WithoutSecrets);

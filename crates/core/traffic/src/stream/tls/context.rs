@@ -2,9 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use foldhash::HashMap;
-
-use super::hellos::OpenHellos;
 use super::keylog::KeyLog;
 use super::keys::Budget;
 use super::outline::Alert;
@@ -118,8 +115,6 @@ pub(super) struct Context<S: ?Sized> {
     pub(super) queued: usize,
     /// Fatal alerts, if they are needed.
     pub(super) alerts: Option<BTreeMap<ConnectionId, Alert>>,
-    /// Where the hellos of TLS 1.2 are kept, if they are needed, and their numbers there.
-    pub(super) open_hellos: Option<(OpenHellos, HashMap<ConnectionId, u64>)>,
     /// News for an index, if they are needed.
     pub(super) traces: Option<Vec<(ConnectionId, TlsTrace)>>,
     pub(super) log: DecisionLog,
@@ -154,15 +149,6 @@ impl<S: ?Sized> Context<S> {
     pub(super) fn trace(&mut self, id: ConnectionId, trace: TlsTrace) {
         if let Some(traces) = &mut self.traces {
             traces.push((id, trace));
-        }
-    }
-
-    /// Forgets the hellos of a connection that has ended.
-    pub(super) fn forget_hellos(&mut self, id: ConnectionId) {
-        if let Some((hellos, numbers)) = &mut self.open_hellos
-            && let Some(number) = numbers.remove(&id)
-        {
-            hellos.remove(number);
         }
     }
 }

@@ -10,7 +10,6 @@ use kafkascope_base::time::Time;
 use super::connection::{TlsConnection, first_data};
 use super::context::{Context, Counters};
 use super::event::Event;
-use super::hellos::OpenHellos;
 use super::keylog::KeyLog;
 use super::keys::Budget;
 use super::matching::Matching;
@@ -63,7 +62,6 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
             budget: Budget::default(),
             queued: 0,
             alerts: None,
-            open_hellos: None,
             traces: None,
             log: DecisionLog::Off,
         };
@@ -107,11 +105,6 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
     /// Searches the key log on another thread. Messages may then come later than those of other connections.
     pub(crate) fn never_wait(&mut self) {
         self.matching.is_live = true;
-    }
-
-    /// Keeps the hello messages of open TLS 1.2 connections there.
-    pub(crate) fn keep_hellos(&mut self, hellos: OpenHellos) {
-        self.context.open_hellos = Some((hellos, HashMap::new()));
     }
 
     /// Whether data waits for a decision or a search.
@@ -328,7 +321,6 @@ impl<S: StreamSink + ?Sized> StreamSink for TlsDecryptor<S> {
             Some(State::Tls(mut tls)) => {
                 self.context.keys.check_files(true);
                 tls.start_decryption(&mut self.context, false);
-                self.context.forget_hellos(connection.id);
                 if tls.needs_secrets() && self.context.keys.has_sources() {
                     // Its search may have seen too few records to tell the version.
                     if tls.needs_search() {
@@ -345,7 +337,6 @@ impl<S: StreamSink + ?Sized> StreamSink for TlsDecryptor<S> {
     }
 
     fn close_undecrypted(&mut self, connection: &Connection, end: End) {
-        self.context.forget_hellos(connection.id);
         self.context.sink.close_undecrypted(connection, end);
     }
 

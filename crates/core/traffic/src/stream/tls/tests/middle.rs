@@ -8,10 +8,12 @@ use rustls::SupportedCipherSuite;
 use rustls::crypto::ring;
 
 use super::super::cipher::RecordCipher;
+use super::super::hellos::Connections;
 use super::super::search::{Searcher, Wanted};
 use super::super::searches::Outcome;
 use super::super::suite::Cipher;
 use super::*;
+use crate::capture;
 
 fn suites(is_1_3: bool) -> impl Iterator<Item = SupportedCipherSuite> {
     recording::suites().into_iter().filter(move |suite| suite.tls13().is_some() == is_1_3)
@@ -231,6 +233,43 @@ fn searches_once_and_then_only_among_new_secrets() {
     }
 }
 
+/// The segments of connection 1, whose sequence numbers wrap around.
+fn as_captured(segments: &[Segment]) -> Vec<capture::Segment<'_>> {
+    let mut next = [u32::MAX - 10; 2];
+    let captured = segments.iter().map(|(direction, bytes)| {
+        let (payload, sequence) = (bytes.as_ref().unwrap().as_slice(), next[*direction as usize]);
+        next[*direction as usize] = sequence.wrapping_add(payload.len() as u32);
+        capture::Segment {
+            packet: 1,
+            time: Time::default(),
+            source: connection(1).sender(*direction),
+            destination: connection(1).sender(direction.opposite()),
+            sequence,
+            acknowledgment: Some(next[direction.opposite() as usize]),
+            syn: false,
+            fin: false,
+            rst: false,
+            payload,
+            place: Location::UNKNOWN,
+            truncated: 0,
+        }
+    });
+    captured.collect()
+}
+
+#[test]
+fn idle_connections_do_not_push_out_the_hellos_of_a_busy_one() {
+    let all = segments(&Scenario::new(suites(false).next().unwrap()).record(), 65_536);
+    let captured = as_captured(&all);
+    let mut hellos = Connections::default();
+    let line: String = captured.iter().filter_map(|segment| hellos.segment(segment)).collect();
+    for port in 1..30_000 {
+        hellos.segment(&capture::Segment { source: (captured[0].source.ip(), port).into(), ..captured[0] });
+        hellos.segment(&capture::Segment { payload: &[], ..captured[0] });
+    }
+    assert!(!line.is_empty() && hellos.lines() == line);
+}
+
 #[test]
 fn tls_1_2_needs_the_hellos_that_were_kept() {
     let cbc =
@@ -238,16 +277,23 @@ fn tls_1_2_needs_the_hellos_that_were_kept() {
     for recording in suites(false).map(|suite| Scenario::new(suite).record()).chain(cbc.map(|(.., it)| it)) {
         let all = segments(&recording, 65_536);
         let (before, after) = all.split_at(all.iter().rposition(|(_, it)| it.as_ref().unwrap()[0] == 23).unwrap());
-        // No key log is needed while recording.
-        let (hellos, mut recorder) = (OpenHellos::default(), TlsDecryptor::new(Collector::default()));
-        recorder.keep_hellos(hellos.clone());
-        recorder.open(&connection(1));
-        assert!(!send(&mut recorder, &connection(1), before, &mut [0, 0]));
-        let lines = hellos.lines(&mut 0);
+        // No key log is needed while recording, and the server's segments may come in any order.
+        let mut captured = as_captured(before);
+        let answer = captured.iter().position(|it| it.source == connection(1).responder).unwrap();
+        let whole = captured[answer];
+        let (start, end) = whole.payload.split_at(20);
+        let later = capture::Segment { payload: end, sequence: whole.sequence.wrapping_add(20), ..whole };
+        captured.splice(answer..=answer, [later, capture::Segment { payload: start, ..whole }]);
+        let mut hellos = Connections::default();
+        let lines: String = captured.iter().filter_map(|segment| hellos.segment(segment)).collect();
         let master = recording.key_log.trim_end().rsplit(' ').next().unwrap().to_lowercase();
         assert!(lines.lines().count() == 1 && !lines.contains(&master));
-        recorder.close_undecrypted(&connection(1), Close::Finished.into());
-        assert_eq!(hellos.lines(&mut 0), "");
+        // The other side may still send after the first FIN.
+        for sender in [captured[0], whole] {
+            assert_eq!(hellos.lines(), lines);
+            hellos.segment(&capture::Segment { payload: &[], fin: true, ..sender });
+        }
+        assert_eq!(hellos.lines(), "");
 
         let (found, counters) = decrypt_old(after, &(lines + &recording.key_log));
         assert_eq!(counters, decrypted());
