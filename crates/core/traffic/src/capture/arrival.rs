@@ -1,5 +1,6 @@
 //! Tells input that is still being captured from input that is only being passed through a pipe.
 
+use std::fmt::Debug;
 use std::io::{self, Read};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, UNIX_EPOCH};
@@ -9,7 +10,6 @@ use kafkascope_base::time::Time;
 use super::container::Input;
 use super::description::{Flow, InputDescription};
 use super::file::CaptureFile;
-use super::pipe::Pipe;
 
 /// How the bytes of a capture arrive.
 #[derive(Debug, Clone)]
@@ -21,7 +21,7 @@ pub(super) enum Arrival {
     Redirected(Option<Arc<CaptureFile>>),
     /// `waited` is the time for which results have been held back for it.
     Pipe {
-        pipe: Arc<Pipe>,
+        pipe: Arc<dyn Waitable>,
         pace: Pace,
         waited: Duration,
     },
@@ -31,6 +31,17 @@ pub(super) enum Arrival {
     Copied(CopyEnd),
     /// An interface or a proxy.
     Live,
+}
+
+/// A pipe, or a copy that is still growing.
+pub(super) trait Waitable: Debug + Send + Sync {
+    /// Whether bytes or the end arrive in time.
+    fn is_readable(&self, timeout: Duration) -> bool;
+
+    /// Whether it has ended after a request to stop.
+    fn is_interrupted(&self) -> bool {
+        false
+    }
 }
 
 /// How the stream of a copy has ended.
@@ -54,7 +65,7 @@ const MIN_PAUSE: Duration = Duration::from_millis(1);
 const RECENT: Duration = Duration::from_mins(1);
 
 impl Arrival {
-    pub(super) fn pipe(pipe: Arc<Pipe>) -> Self {
+    pub(super) fn pipe(pipe: Arc<dyn Waitable>) -> Self {
         Self::Pipe { pipe, pace: Pace::default(), waited: Duration::ZERO }
     }
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use super::arrival::Waitable;
 use super::container::{Input, unpacked};
 
 /// The size of an enlarged pipe: the default of `/proc/sys/fs/pipe-max-size`.
@@ -37,14 +38,15 @@ impl Pipe {
         let stop = if cfg!(unix) { stop } else { None };
         Box::new(PipeReader { pipe: Arc::clone(self), stop, deadline: None, rest: MAX_REST })
     }
+}
 
-    /// Whether it has ended after a request to stop. The writer may have ended it, because Ctrl-C reaches both.
-    pub(super) fn is_interrupted(&self) -> bool {
+impl Waitable for Pipe {
+    /// The writer may have ended it, because Ctrl-C reaches both.
+    fn is_interrupted(&self) -> bool {
         self.is_interrupted.load(Ordering::Relaxed)
     }
 
-    /// Whether bytes or the end arrive in time.
-    pub(super) fn is_readable(&self, timeout: Duration) -> bool {
+    fn is_readable(&self, timeout: Duration) -> bool {
         wait(&self.file, timeout).unwrap_or(false)
     }
 }

@@ -4,11 +4,14 @@
 //! traffic must not wait. So the file becomes a ring: new bytes take the place of those that were decoded. Once the decoder
 //! has caught up, it gets the stream itself.
 
+use std::fmt;
 use std::io::{self, Cursor, Read};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use kafkascope_base::threads::{self, lock};
 
+use super::arrival::Waitable;
 use super::container::Input as BoxedReader;
 use super::source::{Source, Spool};
 
@@ -41,6 +44,8 @@ struct Stream {
     /// The bytes that were put into the file so far, and how many of them may be overwritten.
     written: u64,
     decoded: u64,
+    /// How far its [watcher](StreamCopies::watch) has read.
+    watched: u64,
     /// The length of the file, once it is a ring.
     ring: Option<u64>,
     /// What follows the written bytes, once that is known.
@@ -68,6 +73,14 @@ impl Shared {
     }
 }
 
+impl State {
+    /// Whether a read at this offset needn't wait.
+    fn has_news(&self, number: usize, offset: u64, purpose: Purpose) -> bool {
+        let has_news = |stream: &Stream| stream.written > offset || stream.end.is_some() || stream.is_closed;
+        self.streams.get(number).is_none_or(has_news) || purpose == Purpose::Watching && self.refusal.is_some()
+    }
+}
+
 impl Stream {
     /// Where the byte at an offset is in the file, and how many of `length` bytes follow it there.
     fn place(&self, offset: u64, length: u64) -> (u64, usize) {
@@ -89,8 +102,9 @@ impl StreamCopies {
     }
 
     /// Reads a copy while it grows. This ends with the stream, or where the copies are full.
-    pub(super) fn watch(&self, number: usize) -> BoxedReader {
-        self.reader(number, self.files.get(number).cloned().flatten(), Purpose::Watching)
+    pub(super) fn watch(&self, number: usize) -> (BoxedReader, Arc<dyn Waitable>) {
+        let reader = self.reader(number, self.files.get(number).cloned().flatten(), Purpose::Watching);
+        (reader, Arc::new(Watch { shared: Arc::clone(&self.shared), number }))
     }
 
     /// Waits until all streams have ended. Returns why not, if the copies are full before that.
@@ -230,11 +244,7 @@ struct CopyReader {
 impl Read for CopyReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let Some(file) = &self.file else { return self.rest.as_mut().map_or(Ok(0), |rest| rest.read(buffer)) };
-        let has_news = |stream: &Stream| stream.written > self.offset || stream.end.is_some() || stream.is_closed;
-        let mut state = self.shared.wait_until(|state| {
-            state.streams.get(self.number).is_none_or(has_news)
-                || self.purpose == Purpose::Watching && state.refusal.is_some()
-        });
+        let mut state = self.shared.wait_until(|state| state.has_news(self.number, self.offset, self.purpose));
         let Some(stream) = state.streams.get_mut(self.number) else { return Ok(0) };
         if stream.written == self.offset {
             let end = stream.end.take_if(|_| self.purpose == Purpose::Decoding);
@@ -251,9 +261,10 @@ impl Read for CopyReader {
         drop(state);
         file.read_at(buffer.split_at_mut(length).0, position)?;
         self.offset += length as u64;
-        if self.purpose == Purpose::Decoding {
-            self.shared.change(self.number, |stream| stream.decoded = self.offset);
-        }
+        self.shared.change(self.number, |stream| match self.purpose {
+            Purpose::Watching => stream.watched = self.offset,
+            Purpose::Decoding => stream.decoded = self.offset,
+        });
         Ok(length)
     }
 }
@@ -263,6 +274,29 @@ impl Drop for CopyReader {
         if self.purpose == Purpose::Decoding {
             self.shared.change(self.number, |stream| stream.is_closed = true);
         }
+    }
+}
+
+/// Tells the watcher of a copy whether the stream has stalled.
+struct Watch {
+    shared: Arc<Shared>,
+    number: usize,
+}
+
+impl Waitable for Watch {
+    fn is_readable(&self, timeout: Duration) -> bool {
+        let is_silent = |state: &mut State| {
+            let watched = state.streams.get(self.number).map_or(0, |stream| stream.watched);
+            !state.has_news(self.number, watched, Purpose::Watching)
+        };
+        let waited = self.shared.changed.wait_timeout_while(lock(&self.shared.state), timeout, is_silent);
+        !waited.unwrap_or_else(PoisonError::into_inner).1.timed_out()
+    }
+}
+
+impl fmt::Debug for Watch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Watch").field(&self.number).finish()
     }
 }
 
@@ -325,10 +359,23 @@ mod tests {
     }
 
     #[test]
+    fn a_watcher_knows_whether_it_would_wait() {
+        let (reader, mut writer) = io::pipe().unwrap();
+        let copies = copies_of(reader, 100);
+        let (mut watcher, copy) = copies.watch(0);
+        writer.write_all(b"abc").unwrap();
+        assert!(copy.is_readable(Duration::from_hours(1)));
+        watcher.read_exact(&mut [0; 3]).unwrap();
+        assert!(!copy.is_readable(Duration::ZERO));
+        drop(writer);
+        assert!(copy.is_readable(Duration::from_hours(1)));
+    }
+
+    #[test]
     fn a_copy_has_the_error_of_its_stream() {
         let stream = Cursor::new(b"abc").chain(Failure(Arc::new(io::Error::other("gone"))));
         let mut copies = copies_of(stream, 100);
-        assert_eq!(io::read_to_string(copies.watch(0)).unwrap(), "abc");
+        assert_eq!(io::read_to_string(copies.watch(0).0).unwrap(), "abc");
         assert!(copies.wait().is_none());
         assert_eq!(copies.close(0).unwrap().1.unwrap().to_string(), "gone");
     }

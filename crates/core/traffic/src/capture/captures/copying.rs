@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::input::Input;
 use super::{Captures, OpenError, Reread, cannot_spool};
@@ -82,8 +83,11 @@ impl Captures {
         let mut captures = Self { limit: self.limit.clone(), ..Self::new() };
         for part in parts {
             if let Content::Stream(number) = part.content {
-                captures.add_once(&part.name, copies.watch(number), Reread::No)?;
-                captures.set_arrival(Arrival::Reader(Pace::default()));
+                // Messages that wait for later packets have to count when the stream stalls.
+                let ((reader, pipe), pace) = (copies.watch(number), Pace::default());
+                captures.add_once(&part.name, pace.timing(reader), Reread::No)?;
+                pace.start();
+                captures.set_arrival(Arrival::Pipe { pipe, pace, waited: Duration::ZERO });
             } else {
                 captures = captures.with_parts(std::slice::from_ref(part), Reread::No)?;
             }

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::{
     BoxedReader, Captures, OpenError, Reread, cannot_open, cannot_spool, check_standard_input, is_standard_input,
 };
-use crate::capture::arrival::Arrival;
+use crate::capture::arrival::{Arrival, Waitable};
 use crate::capture::file::CaptureFile;
 use crate::capture::pipe::{self, Pipe};
 use crate::capture::rewindable::Rewindable;
@@ -151,7 +151,7 @@ impl Captures {
     fn add_pipe(&mut self, name: &str, file: File, options: &OpenOptions) -> Result<Addition, OpenError> {
         let pipe = Pipe::new(file);
         let reader = pipe.reader(Some(Arc::clone(&options.stop)));
-        Ok(match self.add_or_rewind(name, reader, Arrival::pipe(Arc::clone(&pipe)), options.reread)? {
+        Ok(match self.add_or_rewind(name, reader, Arrival::pipe(pipe.clone()), options.reread)? {
             Addition::Refused(..) if pipe.is_interrupted() => {
                 Addition::Stopped(InputDescription::read_once(Flow::Stream))
             }
