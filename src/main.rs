@@ -5,6 +5,6 @@ use std::process::ExitCode;
 fn main() -> ExitCode {
     kafkascope_os::process::limit_arenas();
     #[cfg(unix)]
-    kafkascope_os::signals::prepare_process_one();
+    kafkascope_os::signals::prepare();
     kafkascope::cli::main()
 }

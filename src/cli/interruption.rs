@@ -86,12 +86,10 @@ fn defer_ctrl_c() -> anyhow::Result<()> {
 
 #[cfg(unix)]
 fn register() -> std::io::Result<signal_hook::iterator::Signals> {
-    use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
+    use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
     // The handler itself sets the flag. A thread could come too late if the writer dies of the same Ctrl-C.
     signal_hook::flag::register(SIGINT, stop())?;
-    // With a handler, exceeding `ulimit -f` is an error of the write.
-    signal_hook::flag::register(SIGXFSZ, Arc::default())?;
     let signals = signal_hook::iterator::Signals::new([SIGINT, SIGTERM])?;
     if signals::ignores_hangup() == Some(false) {
         signals.add_signal(SIGHUP)?;

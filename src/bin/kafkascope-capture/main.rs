@@ -62,7 +62,7 @@ struct Options {
 
 fn main() -> ExitCode {
     #[cfg(unix)]
-    kafkascope_os::signals::prepare_process_one();
+    kafkascope_os::signals::prepare();
     let options = Options::parse();
     match run(&options) {
         Ok(()) => ExitCode::SUCCESS,

@@ -39,7 +39,7 @@ mod imp {
     use nix::libc::siginfo_t;
     use nix::sys::signal::{Signal, kill};
     use nix::unistd::{Pid, getpgid, getpgrp};
-    use signal_hook::consts::{SIGALRM, SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXFSZ};
+    use signal_hook::consts::{SIGALRM, SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
     use signal_hook::iterator::SignalsInfo;
     use signal_hook::iterator::exfiltrator::WithRawSiginfo;
 
@@ -53,7 +53,7 @@ mod imp {
 
     impl Signals {
         pub(in crate::cli::proxy) fn catch() -> io::Result<Self> {
-            let usual = [SIGALRM, SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXFSZ];
+            let usual = [SIGALRM, SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2];
             let caught = SignalsInfo::new(usual)?;
             // Debuggers reserve some.
             let others = ending().into_iter().filter(|signal| caught.add_signal(*signal).is_ok());
@@ -132,7 +132,7 @@ mod imp {
         #[cfg(not(any(target_os = "linux", target_os = "android")))]
         let is_from_terminal = info.si_pid == 0;
         match info.si_signo {
-            SIGCHLD | SIGXFSZ => false,
+            SIGCHLD => false,
             SIGINT | SIGQUIT => !is_from_terminal,
             _ => true,
         }

@@ -82,7 +82,7 @@ fn is_process_one() -> bool {
 
 pub(crate) use self::imp::protect_temporary_files;
 #[cfg(unix)]
-pub use self::imp::{ending, ignores_hangup, prepare_process_one, take_over};
+pub use self::imp::{ending, ignores_hangup, prepare, take_over};
 
 #[cfg(unix)]
 mod imp {
@@ -131,11 +131,10 @@ mod imp {
         static STARTED: Once = Once::new();
         STARTED.call_once(|| {
             // Without this, a signal only leaves a file, which is no reason not to write it.
-            let Ok(mut signals) = Signals::new([SIGXFSZ]) else { return };
+            let Ok(mut signals) = Signals::new([0; 0]) else { return };
             let handle = signals.handle();
             let receive = move || {
-                // With a handler, exceeding `ulimit -f` is an error of the write.
-                let is_fatal = |signal: &i32| *signal != SIGXFSZ && !lock(&TAKEN_OVER).contains(signal);
+                let is_fatal = |signal: &i32| !lock(&TAKEN_OVER).contains(signal);
                 if let Some(signal) = signals.forever().find(is_fatal) {
                     crate::files::remove_unpublished();
                     crate::progress::remove();
@@ -150,8 +149,15 @@ mod imp {
         });
     }
 
-    /// Lets signals end process 1 like any other, until a handler [takes them over](take_over). Call it first.
-    pub fn prepare_process_one() {
+    /// Call it before anything is written.
+    pub fn prepare() {
+        // Without a handler, a file that exceeds `ulimit -f` ends the process. With one, writing fails.
+        let _ = flag::register(SIGXFSZ, Arc::default());
+        prepare_process_one();
+    }
+
+    /// Lets signals end process 1 like any other, until a handler [takes them over](take_over).
+    fn prepare_process_one() {
         if !is_process_one() {
             return;
         }
@@ -178,8 +184,6 @@ mod imp {
     }
 
     pub(super) fn listen(mut stop: Option<Arc<AtomicBool>>, clean_up: fn()) -> io::Result<()> {
-        // Without a handler, a file that exceeds `ulimit -f` ends the process. With one, writing fails.
-        flag::register(SIGXFSZ, Arc::default())?;
         let mut signals = Signals::new([SIGINT, SIGTERM])?;
         if ignores_hangup() == Some(false) {
             signals.add_signal(SIGHUP)?;

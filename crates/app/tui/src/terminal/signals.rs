@@ -14,7 +14,7 @@ use kafkascope_base::threads::Refused;
 use nix::sys::signal::{SigSet, Signal, killpg, raise};
 use nix::unistd::{getpgrp, tcgetpgrp};
 pub(crate) use signal_hook::consts::SIGHUP;
-use signal_hook::consts::{SIGALRM, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGVTALRM, SIGWINCH, SIGXCPU, SIGXFSZ};
+use signal_hook::consts::{SIGALRM, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGVTALRM, SIGWINCH, SIGXCPU};
 use signal_hook::iterator::{Handle, Signals};
 
 use super::{Incoming, Sink, modes, screen};
@@ -54,9 +54,6 @@ struct State {
 /// With a handler instead, the process would stop even where nothing could resume it.
 pub(super) fn prepare() {
     let _ = suspend_signal().thread_block();
-    // Without a handler, a file that exceeds `ulimit -f` ends the process. With one, writing fails. The input is copied
-    // to a file before the UI starts.
-    let _ = signal_hook::flag::register(SIGXFSZ, Arc::default());
 }
 
 fn suspend_signal() -> SigSet {
