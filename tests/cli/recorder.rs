@@ -9,8 +9,9 @@ use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::Duration;
 
-use kafkascope_testing::encapsulation::{ip_packets, pcap, pcap_records};
+use kafkascope_testing::encapsulation::{ip_packets, pcap};
 use kafkascope_testing::{capture_path, project_path, read};
+use kafkascope_traffic::capture::CaptureReader;
 use tempfile::TempDir;
 
 use crate::{stderr_of_usage_error, stdout};
@@ -137,7 +138,18 @@ fn captures(folder: &Path) -> Vec<PathBuf> {
 }
 
 fn records(folder: &Path) -> Vec<u8> {
-    captures(folder).iter().flat_map(|path| read(path).split_off(24)).collect()
+    captures(folder).iter().flat_map(|path| records_of(path)).collect()
+}
+
+/// The packets of a whole recording, as the stand-in has sent them.
+fn records_of(path: &Path) -> Vec<u8> {
+    let (mut reader, mut packets) = (CaptureReader::new(File::open(path).unwrap()).unwrap(), Packets::new());
+    while let Some(packet) = reader.next().unwrap() {
+        let microseconds = packet.time.nanoseconds() / 1000;
+        let time = [microseconds / 1_000_000, microseconds % 1_000_000].map(|part| (part as u32).to_le_bytes());
+        packets.push((time.concat().try_into().unwrap(), packet.data.to_vec()));
+    }
+    pcap(RAW, packets).split_off(24)
 }
 
 fn contains(all: &[u8], part: &[u8]) -> bool {
@@ -317,7 +329,7 @@ fn full_disk_ends_it_and_leaves_whole_files() {
     let [folder] = session.incidents().try_into().unwrap();
     let kept = records(&folder);
     assert!(kept.len() > first && kept.len() < session.sent.len() && session.sent.starts_with(&kept));
-    assert_eq!(pcap_records(&read(&captures(&folder)[0])).1.concat(), kept);
+    assert_eq!(records_of(&captures(&folder)[0]), kept);
     assert!(fs::read_to_string(folder.join("report.txt")).unwrap().contains("[authorization-failed]"));
 }
 
