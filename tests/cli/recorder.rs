@@ -146,7 +146,8 @@ fn records_of(path: &Path) -> Vec<u8> {
     let (mut reader, mut packets) = (CaptureReader::new(File::open(path).unwrap()).unwrap(), Packets::new());
     while let Some(packet) = reader.next().unwrap() {
         let microseconds = packet.time.nanoseconds() / 1000;
-        let time = [microseconds / 1_000_000, microseconds % 1_000_000].map(|part| (part as u32).to_le_bytes());
+        let time =
+            [microseconds / 1_000_000, microseconds % 1_000_000].map(|it| u32::try_from(it).unwrap().to_le_bytes());
         packets.push((time.concat().try_into().unwrap(), packet.data.to_vec()));
     }
     pcap(RAW, packets).split_off(24)

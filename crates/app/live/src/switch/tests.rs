@@ -1,6 +1,7 @@
 use std::collections::VecDeque;
 
 use kafkascope_os::files::Readers;
+use kafkascope_traffic::capture::CaptureReader;
 
 use super::*;
 use crate::Recorder;
@@ -9,6 +10,12 @@ const HEADER: [u8; 24] = [0xd4, 0xc3, 0xb2, 0xa1, 2, 0, 4, 0, 0, 0, 0, 0, 0, 0, 
 
 fn packet(content: u8) -> Vec<u8> {
     [[0; 4], [0; 4], [4, 0, 0, 0], [4, 0, 0, 0], [content; 4]].concat()
+}
+
+/// The time and the bytes of each packet. A recording has another format than its source.
+fn packets(capture: &[u8]) -> Vec<(Time, Vec<u8>)> {
+    let mut reader = CaptureReader::new(capture).unwrap();
+    std::iter::from_fn(|| reader.next().unwrap().map(|packet| (packet.time, packet.data.to_vec()))).collect()
 }
 
 /// Returns one piece per read, and stops the switch for the second and the third.
@@ -49,7 +56,7 @@ fn viewer_and_recording_lack_the_same_whole_packets() {
     switch.control(Source { pieces, reads: 0, switch: switch.clone(), recorder }).read_to_end(&mut shown).unwrap();
     let expected = [HEADER.to_vec(), packet(1), packet(4), packet(5)].concat();
     assert_eq!(shown, expected);
-    assert_eq!(std::fs::read(path).unwrap(), expected);
+    assert_eq!(packets(&std::fs::read(path).unwrap()), packets(&expected));
     assert_eq!(switch.discarded(), 2);
 }
 
@@ -78,7 +85,7 @@ fn assert_goes_by_time(header: &[u32], packet: impl Fn(u32) -> Vec<u32>, to_byte
     let mut recorder = Recorder::create(Readers::Owner, &folder.path().join("a"), None, false).unwrap();
     recorder.obey(switch.clone());
     recorder.take(&all).unwrap();
-    assert_eq!(std::fs::read(folder.path().join("a")).unwrap(), expected);
+    assert_eq!(packets(&std::fs::read(folder.path().join("a")).unwrap()), packets(&expected));
     assert_eq!(switch.discarded(), 2);
 }
 
@@ -86,7 +93,9 @@ fn assert_goes_by_time(header: &[u32], packet: impl Fn(u32) -> Vec<u32>, to_byte
 fn late_pcap_packets_go_by_their_time() {
     for (magic, quarter) in [(0xa1b2_c3d4, 250_000), (0xa1b2_3c4d, 250_000_000)] {
         for order in [u32::to_le_bytes, u32::to_be_bytes] {
-            assert_goes_by_time(&[magic, 0, 0, 0, 0, 1], |time| vec![time / 4, time % 4 * quarter, 0, 0], order);
+            let version = if order(1)[0] == 1 { 0x4_0002 } else { 0x2_0004 };
+            let packet = |time| vec![time / 4, time % 4 * quarter, 4, 4, time];
+            assert_goes_by_time(&[magic, version, 0, 0, 0, 1], packet, order);
         }
     }
 }
