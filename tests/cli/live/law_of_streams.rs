@@ -319,3 +319,18 @@ fn an_interface_can_be_a_number_or_a_pipe() {
     let words = fs::read_to_string(host.path("words")).unwrap();
     assert!(words.contains("-i eth7 ") && words.contains("-s 262144 "), "{words}");
 }
+
+#[test]
+fn a_pipe_as_an_interface_names_what_it_cannot_split() {
+    let pcap = read(&project_path(PLAIN));
+    let damaged = [&pcap[..], &[0, 0, 1 << 24, 60].map(u32::to_le_bytes).concat()].concat();
+    let traffic = Traffic::new(damaged, true);
+    let (outcome, errors) = traffic.run_after("", Via::Pipe, "live --export -w saved");
+    assert!(outcome.code == PARTIAL && errors.contains("a packet has an impossible length"), "{errors}");
+    assert_eq!(outcome.output, Traffic::of(PLAIN).run(Via::File, "export").output);
+    assert_eq!(traffic.run(Via::Pipe, "export saved #").output, outcome.output);
+
+    let snoop = Traffic::new(kafkascope_testing::encapsulation::snoop(&[]), true);
+    let (outcome, errors) = snoop.run_after("", Via::Pipe, "list --packets 3 -i");
+    assert!(outcome.code == Some(2) && errors.contains("it isn't pcap or pcapng"), "{errors}");
+}

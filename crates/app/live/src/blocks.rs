@@ -7,6 +7,7 @@ use std::io::{self, Read};
 use kafkascope_traffic::capture::ByteOrder;
 
 pub(super) use self::packets::Links;
+use crate::DEFAULT_SNAP_LENGTH;
 
 /// Bytes that are read at once, at most: all that the pipe from a capturing program can hold.
 pub(super) const READ_SIZE: usize = 1 << 20;
@@ -103,20 +104,20 @@ impl Blocks {
 impl Format {
     /// Finds the next part and its length, if it is complete.
     pub(super) fn next(&mut self, bytes: &[u8]) -> Option<(Kind, usize)> {
-        if *self == Self::Unknown {
-            *self = format(bytes)?;
-            if matches!(*self, Self::Pcap(_)) {
-                if bytes.len() < PCAP_HEADER {
-                    *self = Self::Unknown;
-                    return None;
-                }
+        if *self == Self::Unknown || matches!(self, Self::Pcap(_)) && is_pcap_header(bytes) {
+            let format = format(bytes)?;
+            if matches!(format, Self::Pcap(_)) {
+                bytes.get(..PCAP_HEADER)?;
+                *self = format;
                 return Some((Kind::Section, PCAP_HEADER));
             }
+            *self = format;
         }
         let (kind, length) = match *self {
             Self::Pcap(order) => {
-                let [_seconds, _fraction, length, _original] = order.words(bytes)?;
-                (Kind::Packet, 16_usize.saturating_add(length as usize))
+                let [_seconds, _fraction, length, original] = order.words(bytes)?;
+                let is_damaged = length > original.max(DEFAULT_SNAP_LENGTH);
+                (Kind::Packet, if is_damaged { usize::MAX } else { 16_usize.saturating_add(length as usize) })
             }
             Self::PcapNg(_) => {
                 if bytes.starts_with(&SECTION_HEADER) {
@@ -144,6 +145,11 @@ impl Format {
         }
         (length <= bytes.len()).then_some((kind, length))
     }
+}
+
+/// Whether a further file begins, as when tcpdump is started again. A time could look like the magic, but not like its version too.
+fn is_pcap_header(bytes: &[u8]) -> bool {
+    matches!((format(bytes), bytes.get(4..8)), (Some(Format::Pcap(_)), Some([2, 0, 4, 0] | [0, 2, 0, 4])))
 }
 
 /// Recognizes the format by the first bytes; none if there are too few.

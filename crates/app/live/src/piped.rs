@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use kafkascope_traffic::capture::read_pipe;
 
-use super::blocks::{Blocks, Kind};
+use super::blocks::{Blocks, Format, Kind};
 use super::own_login::Masked;
 use super::{LiveOptions, OwnLogin, Recorder, RecordingError, empty_capture};
 
@@ -86,6 +86,7 @@ impl Read for PipeFeed {
 impl Read for LimitedPipe {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         while self.ready == 0 && !self.has_ended {
+            self.check_format()?;
             match self.read_more() {
                 Ok(1..) => self.admit_complete_blocks(),
                 Ok(0) | Err(_) if self.stop.load(Ordering::Relaxed) => self.end_early()?,
@@ -109,9 +110,20 @@ impl LimitedPipe {
         self.blocks.read_from(pipe)
     }
 
+    /// Without blocks, packets can't be counted, saved or masked.
+    fn check_format(&self) -> io::Result<()> {
+        if self.blocks.format() != Format::Other {
+            return Ok(());
+        }
+        let problem = if self.has_header { "a packet has an impossible length" } else { "it isn't pcap or pcapng" };
+        let message = format!("{problem}; to read such a capture, name the pipe without -i or live");
+        Err(io::Error::new(io::ErrorKind::InvalidData, message))
+    }
+
     fn admit_complete_blocks(&mut self) {
         while !self.has_ended
             && let Some((kind, length)) = self.blocks.next_after(self.ready)
+            && self.blocks.format() != Format::Other
         {
             self.ready += length;
             self.has_header = true;

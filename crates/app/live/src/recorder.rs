@@ -151,11 +151,12 @@ impl Recorder {
     /// Writes complete blocks and keeps the rest for later.
     ///
     /// # Errors
-    /// When writing fails or the next file can't be created. The file then ends with a complete block, and nothing more
-    /// is written.
+    /// When writing fails, the next file can't be created, or pcap is damaged. The file then ends with a complete block, and
+    /// nothing more is written.
     pub fn take(&mut self, bytes: &[u8]) -> io::Result<()> {
         let blocks = self.conversion.convert(bytes);
-        lock(&self.writer).take_or_fail(blocks)
+        lock(&self.writer).take_or_fail(blocks)?;
+        self.conversion.check()
     }
 
     /// Takes the result of a read into a buffer, which may be the end of the capture.

@@ -115,6 +115,31 @@ fn records_pcap_as_pcapng_with_the_same_packets() {
 }
 
 #[test]
+fn records_pcap_that_starts_again() {
+    let folder = tempfile::tempdir().unwrap();
+    let once = pcap_of(&LENGTHS);
+    for step in [1, 7, 100_000] {
+        let path = folder.path().join(step.to_string());
+        record(&path, None, &once.repeat(2), step);
+        assert_eq!(packets(&fs::read(path).unwrap()), packets(&once).repeat(2));
+    }
+}
+
+#[test]
+fn damaged_pcap_ends_a_recording_with_an_error() {
+    let whole = pcap_of(&LENGTHS[..3]);
+    for length in [u32::MAX, 1 << 24] {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("damaged");
+        let mut recorder = Recorder::create(Readers::Owner, &path, None, false).unwrap();
+        let damage = [0, 0, length, 60].map(u32::to_be_bytes).concat();
+        let error = recorder.take(&[&whole[..], &damage, &[7; 100]].concat()).unwrap_err();
+        assert_eq!(error.to_string(), "the capture is damaged after packet 3");
+        assert_eq!(packets(&fs::read(path).unwrap()), packets(&whole));
+    }
+}
+
+#[test]
 fn reads_the_lists_of_all_programs() {
     let lines = ["2.eth0.7 [Up, Running]", "2. eth0.7", "eth0.7     2  up"];
     assert_eq!(lines.map(super::listed_interface), [Some((2, "eth0.7")); 3]);

@@ -1,5 +1,7 @@
 //! Turns the pcap that tcpdump writes into pcapng, which has room for the names of topics and the hellos of TLS.
 
+use std::io;
+
 use kafkascope_base::time::Time;
 use kafkascope_traffic::capture::{ByteOrder, LinkType};
 use kafkascope_traffic::pcapng::{self, Resolution, WrittenInterface, WrittenPacket};
@@ -21,17 +23,20 @@ pub(super) struct Conversion {
     converted: Vec<u8>,
     /// The number of converted packets, and the time of the last one.
     packets: Option<(u64, Time)>,
+    /// It has been pcap, so bytes that can't be converted would only spoil the file.
+    has_converted: bool,
 }
 
 impl Conversion {
     pub(super) fn new() -> Self {
-        let (origin, pending, converted, packets) = Default::default();
-        Self { origin, format: Format::Unknown, resolution: Resolution::Microseconds, pending, converted, packets }
+        let (origin, pending, converted, packets, has_converted) = Default::default();
+        let resolution = Resolution::Microseconds;
+        Self { origin, format: Format::Unknown, resolution, pending, converted, packets, has_converted }
     }
 
     /// Returns the blocks that these bytes complete.
     pub(super) fn convert<'b>(&'b mut self, bytes: &'b [u8]) -> &'b [u8] {
-        if matches!(self.format, Format::PcapNg(_) | Format::Other) {
+        if self.passes_unchanged() {
             return bytes;
         }
         let mut pending = std::mem::take(&mut self.pending);
@@ -43,12 +48,26 @@ impl Conversion {
         {
             if kind == Kind::Section { self.header(order, block) } else { self.packet(order, block) }
         }
-        if matches!(self.format, Format::PcapNg(_) | Format::Other) {
+        if self.passes_unchanged() {
             self.converted.extend_from_slice(std::mem::take(&mut rest));
         }
         pending.drain(..pending.len() - rest.len());
         self.pending = pending;
         &self.converted
+    }
+
+    fn passes_unchanged(&self) -> bool {
+        !self.has_converted && matches!(self.format, Format::PcapNg(_) | Format::Other)
+    }
+
+    /// Fails if the next record can't be found.
+    pub(super) fn check(&self) -> io::Result<()> {
+        if self.has_converted && self.format == Format::Other {
+            let packets = self.packets.map_or(0, |(count, _)| count);
+            let message = format!("the capture is damaged after packet {packets}");
+            return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+        }
+        Ok(())
     }
 
     /// A block with the number of dropped packets, if the capture had no place for that.
@@ -64,9 +83,8 @@ impl Conversion {
 
     fn header(&mut self, order: ByteOrder, header: &[u8]) {
         let [magic, _version, _zone, _accuracy, snap_length, link] = order.words(header).unwrap_or_default();
-        if magic == NANOSECOND_MAGIC {
-            self.resolution = Resolution::Nanoseconds;
-        }
+        self.resolution = if magic == NANOSECOND_MAGIC { Resolution::Nanoseconds } else { Resolution::Microseconds };
+        self.has_converted = true;
         let (name, filter) = self.origin.as_ref().map(|(name, filter)| (name.as_str(), filter.as_str())).unzip();
         // The upper bits are the length of the frame check sequence.
         let link = LinkType(link as u16);
