@@ -17,6 +17,8 @@ use super::source::{Source, Spool};
 
 /// Bytes that are read from a stream at once.
 const CHUNK: usize = 256 << 10;
+/// Live traffic waits for the watcher of its full copy, but not if that is further behind than this.
+const MAX_WATCHER_LAG: u64 = 16 << 20;
 
 /// Streams that are being copied. Dropping it ends those that have no [reader](StreamCopies::read_on).
 #[derive(Default)]
@@ -46,6 +48,10 @@ struct Stream {
     decoded: u64,
     /// How far its [watcher](StreamCopies::watch) has read.
     watched: u64,
+    /// The watcher was given an end that the stream doesn't have.
+    is_watch_cut: bool,
+    /// It loses packets while it waits.
+    must_go_on: bool,
     /// The length of the file, once it is a ring.
     ring: Option<u64>,
     /// What follows the written bytes, once that is known.
@@ -101,10 +107,20 @@ impl StreamCopies {
         number
     }
 
-    /// Reads a copy while it grows. This ends with the stream, or where the copies are full.
+    /// Says that a stream is live traffic, which is [read on](StreamCopies::read_on) when its copy is full.
+    pub(super) fn keep_going(&self, number: usize) {
+        self.shared.change(number, |stream| stream.must_go_on = true);
+    }
+
+    /// Reads a copy while it grows. This ends with the stream, or when the copies are full.
     pub(super) fn watch(&self, number: usize) -> (BoxedReader, Arc<dyn Waitable>) {
         let reader = self.reader(number, self.files.get(number).cloned().flatten(), Purpose::Watching);
         (reader, Arc::new(Watch { shared: Arc::clone(&self.shared), number }))
+    }
+
+    /// Whether a watcher has ended because the copies are full.
+    pub(super) fn is_watch_cut(&self) -> bool {
+        lock(&self.shared.state).streams.iter().any(|stream| stream.is_watch_cut)
     }
 
     /// Waits until all streams have ended. Returns why not, if the copies are full before that.
@@ -245,7 +261,15 @@ impl Read for CopyReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let Some(file) = &self.file else { return self.rest.as_mut().map_or(Ok(0), |rest| rest.read(buffer)) };
         let mut state = self.shared.wait_until(|state| state.has_news(self.number, self.offset, self.purpose));
+        let is_full = state.refusal.is_some();
         let Some(stream) = state.streams.get_mut(self.number) else { return Ok(0) };
+        if self.purpose == Purpose::Watching && is_full {
+            let lag = stream.written - self.offset;
+            stream.is_watch_cut |= lag == 0 || stream.must_go_on && lag > MAX_WATCHER_LAG;
+            if stream.is_watch_cut {
+                return Ok(0);
+            }
+        }
         if stream.written == self.offset {
             let end = stream.end.take_if(|_| self.purpose == Purpose::Decoding);
             drop(state);
@@ -356,6 +380,20 @@ mod tests {
         reader.read_exact(&mut vec![0; SIZE / 2]).unwrap();
         // As many new bytes are taken as were decoded, although the decoder is far from the end of the copy.
         drop(copies.shared.wait_until(|state| state.streams[0].written == (SIZE + SIZE / 2) as u64));
+    }
+
+    #[test]
+    fn live_traffic_waits_only_for_a_watcher_that_is_close() {
+        let (close, far) = (MAX_WATCHER_LAG, MAX_WATCHER_LAG + CHUNK as u64);
+        for (is_live, size, watched) in [(true, close, close), (true, far, 0), (false, far, far)] {
+            let copies = copies_of(io::repeat(7), size);
+            if is_live {
+                copies.keep_going(0);
+            }
+            assert!(copies.wait().is_some() && !copies.is_watch_cut());
+            assert_eq!(io::copy(&mut copies.watch(0).0, &mut io::sink()).unwrap(), watched);
+            assert!(copies.is_watch_cut());
+        }
     }
 
     #[test]

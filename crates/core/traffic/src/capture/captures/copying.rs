@@ -64,6 +64,8 @@ impl Captures {
 
         // A copy without room for a header can't be watched.
         let last_packet = find_end.filter(|_| streams > 0).and_then(|find| find(self.watching(&parts, &copies).ok()?));
+        // At a false end, incomplete messages would count.
+        let last_packet = last_packet.filter(|_| !copies.is_watch_cut());
         let refusal = if last_packet.is_some() { None } else { copies.wait() };
         if refusal.is_some() && reread == Reread::No {
             return self.reading_on(parts, copies);
@@ -147,8 +149,11 @@ impl Part {
         }
         let stream = input.take_stream().map_err(cannot_spool(&name))?;
         let spool = spools.next().map_or_else(Spool::new, Ok).map_err(cannot_spool(&name))?;
-        let content = Content::Stream(copies.add(&name, stream, spool, max_size));
-        Ok(Self { name, arrival: input.arrival, content })
+        let number = copies.add(&name, stream, spool, max_size);
+        if max_size.is_some() && matches!(input.arrival, Arrival::Live) {
+            copies.keep_going(number);
+        }
+        Ok(Self { name, arrival: input.arrival, content: Content::Stream(number) })
     }
 
     /// Replaces a stream with its copy. `refusal` is why the copies are full. What comes after a limit doesn't matter.
