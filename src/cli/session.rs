@@ -231,7 +231,8 @@ impl Running<'_> {
         let totals = Cell::new(None);
         let amend = |summary: &mut Summary| {
             // The text has them in the totals. Asking before the end would cut a recording short.
-            if context.output.style.has_json_summary && !summary.stopped_early && !summary.is_at_limit {
+            let is_still_recording = summary.is_at_limit && self.recording.is_some();
+            if context.output.style.has_json_summary && !summary.stopped_early && !is_still_recording {
                 add_reported_drops(summary, &control);
             }
             if let Some(recording) = &self.recording {

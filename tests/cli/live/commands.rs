@@ -95,6 +95,13 @@ fn capture_all(host: &Host, line: &str) -> String {
 }
 
 #[test]
+fn a_time_limit_keeps_the_drops_that_tcpdump_reports() {
+    let host = replaying("captures/44-kafkajs-gzip.pcap");
+    let errors = host.finish(host.run("list -i eth0 --to +20ms --summary json"), Some(0));
+    assert!(errors.contains(r#""dropped_packets":7"#), "{errors}");
+}
+
+#[test]
 fn ctrl_c_brings_the_result() {
     const CAPTURE: &str = "tests/data/topics/production.pcap.gz";
     let host = replaying(CAPTURE);
