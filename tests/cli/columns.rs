@@ -164,6 +164,23 @@ fn groupings_count_the_records_that_have_each_value_of_a_column() {
 }
 
 #[test]
+fn each_outcome_in_the_manual_can_be_asked_for() {
+    let manual = std::fs::read_to_string(kafkascope_testing::project_path("docs/formats.md")).unwrap();
+    let sentence = manual.split_once("`outcome` is ").unwrap().1.split_once(" if ").unwrap().0;
+    // It begins in the middle of its connections.
+    let capture = "captures/topic-ids.pcap.gz";
+    let all = export(Table::Exchanges, &["--fields", "outcome"], &[capture]);
+    let mut selected = Vec::new();
+    for outcome in sentence.split('`').skip(1).step_by(2) {
+        let rows =
+            export(Table::Exchanges, &["--fields", "outcome", "-f", &format!("outcome='{outcome}'")], &[capture]);
+        assert!(rows.iter().all(|row| row["outcome"] == outcome), "{outcome}");
+        selected.extend(rows);
+    }
+    assert!(selected.len() == all.len() && all.iter().any(|row| row["outcome"] == "request not captured"));
+}
+
+#[test]
 fn both_messages_of_an_exchange_count_for_its_outcome() {
     let capture = &["captures/44-java-failover.pcap"];
     let mut expected = BTreeMap::new();

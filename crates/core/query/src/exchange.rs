@@ -63,8 +63,8 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// All that [`Outcome::name`] returns.
-    pub(crate) const NAMES: [&str; 7] = [
+    /// All values of the column: those of [`Outcome::name`], and then those of [`Exchange::instead_of_request`].
+    pub(crate) const NAMES: [&str; 9] = [
         "answered",
         "no response requested",
         "response not captured",
@@ -72,11 +72,13 @@ impl Outcome {
         "no answer",
         "capture ended",
         "pending",
+        "response not awaited",
+        "request not captured",
     ];
 
     /// The value in tables.
     pub fn name(self) -> &'static str {
-        let [answered, not_requested, not_captured, closed, skipped, end_of_capture, pending] = Self::NAMES;
+        let [answered, not_requested, not_captured, closed, skipped, end_of_capture, pending, _, _] = Self::NAMES;
         match self {
             Self::Answered => answered,
             Self::NotRequested => not_requested,
@@ -125,7 +127,8 @@ impl<T> Exchange<T> {
     /// The text in place of a request. One that wasn't waited for, as with `acks=0`, is an exchange of its own.
     pub fn instead_of_request(&self) -> &'static str {
         let has_request = self.halves().any(|half| half.link.request.is_some());
-        if has_request { "response not awaited" } else { "request not captured" }
+        let [.., not_awaited, not_captured] = Outcome::NAMES;
+        if has_request { not_awaited } else { not_captured }
     }
 
     /// Whether it is on the second leg of a proxy.
