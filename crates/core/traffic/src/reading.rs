@@ -4,7 +4,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use kafkascope_base::time::Time;
 
-use crate::capture::{Backlog, Captures, Damage, Flow, Packet};
+use crate::capture::{Backlog, Captures, Damage, Flow, Load, Packet};
 use crate::conversation::{MessageReader, MessageSink};
 use crate::pcapng::PacketBuilder;
 use crate::stream::{MAX_SILENCE, Silence};
@@ -100,13 +100,12 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
         }
         match self.captures.next() {
             Ok(Some(ref packet)) => {
-                if let Some(load) =
-                    self.backlog.as_mut().and_then(|it| it.packet(packet.place.offset, packet.time, now))
-                {
-                    self.messages.adapt(load);
-                }
+                let load = self.backlog.as_mut().and_then(|it| it.packet(packet.place.offset, packet.time, now));
                 self.messages.sink().packet(packet);
                 self.messages.packet(packet);
+                if let Some(load) = load.filter(|load| *load == Load::Normal || !self.captures.has_spare_room()) {
+                    self.messages.adapt(load);
+                }
                 Step::Packet
             }
             Ok(None) => {

@@ -25,6 +25,7 @@ use super::pipe::{self, Pipe};
 use super::preview::Previewable;
 use super::rewindable::Rewindable;
 use super::source::{FileReader, Source, Spool, Spooled};
+use super::stream_copies::Rings;
 use super::{CaptureError, CaptureReader, Flow, InputDescription, Location, Names, Packet, Poll, StreamLimit};
 use crate::decisions::DecisionLog;
 
@@ -74,6 +75,8 @@ pub struct Captures {
     order: Order,
     meter: Arc<AtomicU64>,
     system_buffer: Option<u64>,
+    /// Packets wait there first.
+    rings: Option<Rings>,
     spool_limit: Option<u64>,
     pipe_filter: Option<Arc<dyn PipeFilter>>,
     pub(crate) log: DecisionLog,
@@ -181,6 +184,7 @@ impl Captures {
             names: Names::default(),
             order: Order::Unknown,
             system_buffer: None,
+            rings: None,
             spool_limit: None,
             pipe_filter: None,
             log: DecisionLog::Off,
@@ -610,6 +614,11 @@ impl Captures {
     /// Limits the temporary copy of each capture that is added afterwards, see `Spool::with_limit`.
     pub fn limit_spools(&mut self, bytes: u64) {
         self.spool_limit = Some(bytes);
+    }
+
+    /// Whether packets that wait are in a temporary file with room for more, instead of the system's buffer.
+    pub(crate) fn has_spare_room(&self) -> bool {
+        self.rings.as_ref().is_some_and(Rings::have_room)
     }
 
     pub(crate) fn backlog(&self) -> Option<Backlog> {

@@ -88,6 +88,11 @@ impl State {
 }
 
 impl Stream {
+    /// The bytes that the ring can take before the stream has to wait for the decoder.
+    fn room(&self) -> u64 {
+        self.ring.unwrap_or(0).saturating_sub(self.written - self.decoded)
+    }
+
     /// Where the byte at an offset is in the file, and how many of `length` bytes follow it there.
     fn place(&self, offset: u64, length: u64) -> (u64, usize) {
         let Some(ring) = self.ring else { return (offset, length as usize) };
@@ -136,6 +141,11 @@ impl StreamCopies {
             if let Some(End::Failed(error)) = stream.end.take() { Some(error) } else { None }
         });
         self.files.get_mut(number)?.take().zip(failure)
+    }
+
+    /// Tells whether live traffic still fits into its copy, after that has become a ring.
+    pub(super) fn rings(&self) -> Rings {
+        Rings(Arc::clone(&self.shared))
     }
 
     /// All bytes of a stream that is longer than its copy.
@@ -214,12 +224,11 @@ impl Copier {
     /// Waits for room in the ring, and returns the bytes that didn't fit. `None` if there were none, or the ring has no use
     /// any more.
     fn overwrite<'b>(&self, bytes: &'b [u8]) -> Option<&'b [u8]> {
-        let room = |stream: &Stream| stream.ring.unwrap_or(0).saturating_sub(stream.written - stream.decoded);
         let is_needed = |stream: &&Stream| !bytes.is_empty() && !stream.is_closed && stream.decoded < stream.written;
-        let has_to_wait = |state: &State| state.streams.get(self.number).filter(is_needed).map(room) == Some(0);
+        let has_to_wait = |state: &State| state.streams.get(self.number).filter(is_needed).map(Stream::room) == Some(0);
         let state = self.shared.wait_until(|state| !has_to_wait(state));
         let stream = state.streams.get(self.number).filter(is_needed)?;
-        let (position, length) = stream.place(stream.written, room(stream).min(bytes.len() as u64));
+        let (position, length) = stream.place(stream.written, stream.room().min(bytes.len() as u64));
         drop(state);
         let (piece, rest) = bytes.split_at_checked(length)?;
         // Some file systems need space even for that. The stream then waits for the decoder.
@@ -298,6 +307,23 @@ impl Drop for CopyReader {
         if self.purpose == Purpose::Decoding {
             self.shared.change(self.number, |stream| stream.is_closed = true);
         }
+    }
+}
+
+/// See [`StreamCopies::rings`].
+pub(super) struct Rings(Arc<Shared>);
+
+impl Rings {
+    /// If so, the age of a decoded packet says nothing about the system's buffer.
+    pub(super) fn have_room(&self) -> bool {
+        let has_room = |stream: &Stream| stream.end.is_none() && stream.room() >= CHUNK as u64;
+        lock(&self.0.state).streams.iter().any(|stream| stream.must_go_on && has_room(stream))
+    }
+}
+
+impl fmt::Debug for Rings {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Rings")
     }
 }
 
@@ -394,6 +420,19 @@ mod tests {
             assert_eq!(io::copy(&mut copies.watch(0).0, &mut io::sink()).unwrap(), watched);
             assert!(copies.is_watch_cut());
         }
+    }
+
+    #[test]
+    fn a_ring_has_the_room_that_the_decoder_has_freed() {
+        const SIZE: usize = 8 * CHUNK;
+        // The pipe stays open and silent.
+        let (silence, _writer) = io::pipe().unwrap();
+        let mut copies = copies_of(io::repeat(7).take(SIZE as u64 + 1).chain(silence), SIZE as u64);
+        copies.keep_going(0);
+        assert!(copies.wait().is_some() && !copies.rings().have_room());
+        let mut reader = copies.read_on(0);
+        reader.read_exact(&mut vec![0; 2 * CHUNK]).unwrap();
+        assert!(copies.rings().have_room());
     }
 
     #[test]

@@ -101,6 +101,7 @@ impl Captures {
     fn reading_on(self, parts: Vec<Part>, mut copies: StreamCopies) -> Result<Self, OpenError> {
         let Self { stopped_before_header, limit, stop_following, system_buffer, log, .. } = self;
         let mut captures = Self { stopped_before_header, limit, stop_following, system_buffer, log, ..Self::new() };
+        captures.rings = Some(copies.rings());
         for part in parts {
             if let Content::Stream(number) = part.content {
                 captures.add_once(&part.name, copies.read_on(number), Reread::No)?;
