@@ -373,7 +373,10 @@ impl Running<'_> {
 
     /// The time at which the source ends even if no packet shows that it has come.
     fn end_time(&self) -> Option<EndTime> {
-        self.context.input.limit.time.clone().filter(|_| self.source.origin != Origin::Pipe)
+        if self.source.origin == Origin::Pipe {
+            return None;
+        }
+        self.context.input.limit.time.clone()
     }
 
     /// Ends the capture after its duration, at its end time, or when a signal was received.

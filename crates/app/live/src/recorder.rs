@@ -256,7 +256,9 @@ impl Writer {
                 self.begin_next()?;
             }
             // The other hello may be in the previous file.
-            if let Some(line) = self.find_hellos(kind, block).filter(|_| self.number != self.first_number) {
+            if let Some(line) = self.find_hellos(kind, block)
+                && self.number != self.first_number
+            {
                 self.write(bytes.get(from..to).unwrap_or_default(), &ends)?;
                 ends.clear();
                 from = to;

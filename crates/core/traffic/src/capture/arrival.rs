@@ -50,7 +50,7 @@ pub(super) enum CopyEnd {
     Complete,
     /// A request to stop has ended a pipe, maybe within a packet.
     Interrupted,
-    /// The same for a followed file, which has no other end.
+    /// A request to stop has ended a followed file, which is its regular end.
     Followed,
     Failed(Arc<io::Error>),
 }

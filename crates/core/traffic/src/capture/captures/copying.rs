@@ -62,10 +62,10 @@ impl Captures {
         let start = |input| Part::start(input, &mut copies, &mut spools, max_size);
         let mut parts = inputs.map(start).collect::<Result<Vec<_>, _>>()?;
 
-        // A copy without room for a header can't be watched.
-        let last_packet = find_end.filter(|_| streams > 0).and_then(|find| find(self.watching(&parts, &copies).ok()?));
-        // At a false end, incomplete messages would count.
-        let last_packet = last_packet.filter(|_| !copies.is_watch_cut());
+        let last_packet = match find_end {
+            Some(find_end) if streams > 0 => self.packet_at_limit(find_end, &parts, &copies),
+            _ => None,
+        };
         let refusal = if last_packet.is_some() { None } else { copies.wait() };
         if refusal.is_some() && reread == Reread::No {
             return self.reading_on(parts, copies);
@@ -78,6 +78,15 @@ impl Captures {
         }
         let stopped_before_header = self.stopped_before_header;
         Self { stopped_before_header, log: self.log, ..Self::new() }.with_parts(&parts, reread)
+    }
+
+    /// Reads the copies while they grow, and returns the number of the packet that reaches a limit.
+    fn packet_at_limit(&self, find_end: FindEnd<'_>, parts: &[Part], copies: &StreamCopies) -> Option<u64> {
+        // A copy without room for a header can't be watched.
+        let streams = self.watching(parts, copies).ok()?;
+        let packet = find_end(streams)?;
+        // The end of a full copy cuts messages, and those must not complete a count.
+        if copies.is_watch_cut() { None } else { Some(packet) }
     }
 
     /// The captures for a first look, which holds up no stream.
@@ -97,7 +106,7 @@ impl Captures {
         Ok(captures)
     }
 
-    /// The same streams, from their start.
+    /// Returns the streams as streams again. Each begins with the bytes in its full copy.
     fn reading_on(self, parts: Vec<Part>, mut copies: StreamCopies) -> Result<Self, OpenError> {
         let Self { stopped_before_header, limit, stop_following, system_buffer, log, .. } = self;
         let mut captures = Self { stopped_before_header, limit, stop_following, system_buffer, log, ..Self::new() };
