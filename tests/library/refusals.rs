@@ -81,12 +81,15 @@ fn request(api: &str, version: i16, body: &Value) -> Vec<u8> {
 }
 
 #[test]
-fn is_an_error_whatever_the_broker_answers() {
+fn is_an_error_unless_the_broker_accepts_it() {
     let fetch = request("Fetch", 12, &json!({ "isolationLevel": 2 }));
-    for (error, reaction) in [(0, "The broker answered without an error."), (-1, "The broker returned an error.")] {
+    for (error, severity, reaction) in [
+        (0, Severity::Note, "The broker answered without an error."),
+        (-1, Severity::Error, "The broker returned an error."),
+    ] {
         let response = encode_response("Fetch", 12, &json!({ "body": { "errorCode": error } })).unwrap();
         let findings = check_exchange(&fetch, Some(&response)).unwrap_err().findings;
-        assert_eq!((findings.len(), findings[0].name, findings[0].severity), (1, "malformed-request", Severity::Error));
+        assert_eq!((findings.len(), findings[0].name, findings[0].severity), (1, "malformed-request", severity));
         let expected = format!(
             "The v12 request can be read, but isolationLevel is 2. The known codes are 0 (READ_UNCOMMITTED), 1 (READ_COMMITTED). \
              Apache Kafka 4.4 returns UNKNOWN_SERVER_ERROR if it has a partition to read. {reaction}"

@@ -39,7 +39,6 @@ struct Rule {
     /// Its terms, which must all hold. The first one is about the field that is blamed.
     terms: Range<usize>,
     outcome: &'static str,
-    is_accepted_by_older: bool,
 }
 
 /// A field, and the values of it that a rule is about.
@@ -69,8 +68,6 @@ pub struct Refusal {
     pub codes: Option<String>,
     /// What the newest release with this version of the request does, as a sentence without its full stop.
     pub consequence: String,
-    /// Some earlier releases accept the value.
-    pub is_accepted_by_older: bool,
 }
 
 impl fmt::Display for Refusal {
@@ -103,8 +100,7 @@ impl<'p> Refusals<'p> {
             let term = self.select(catalog, plan, path, values)?;
             self.terms.push(term);
         }
-        let Row { outcome, is_accepted_by_older, .. } = row;
-        self.rules.push(Rule { terms: start..self.terms.len(), outcome, is_accepted_by_older });
+        self.rules.push(Rule { terms: start..self.terms.len(), outcome: row.outcome });
         Some(())
     }
 
@@ -207,7 +203,6 @@ impl<'r, 'p> Reader<'r, 'p> {
             statement: clauses.join(", and "),
             codes: term.enumeration.map(values::known_codes),
             consequence: format!("Apache Kafka {} {verb}{}", self.refusals.release, rule.outcome),
-            is_accepted_by_older: rule.is_accepted_by_older,
         })
     }
 

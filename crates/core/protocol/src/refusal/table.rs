@@ -11,7 +11,6 @@ pub(super) struct Row {
     /// The paths of fields, each with values. The first one is blamed, and the others are conditions.
     pub terms: Vec<(&'static str, Values)>,
     pub outcome: &'static str,
-    pub is_accepted_by_older: bool,
 }
 
 /// The rows of a request. Only these are parsed, since most captures have few APIs.
@@ -30,6 +29,5 @@ fn row(line: &'static str) -> Option<Row> {
         Some((path, Values::parse(values)?))
     });
     let outcome = columns.next()?;
-    let is_accepted_by_older = columns.next() == Some("newer");
-    Some(Row { versions, terms: terms.collect::<Option<_>>()?, outcome, is_accepted_by_older })
+    Some(Row { versions, terms: terms.collect::<Option<_>>()?, outcome })
 }

@@ -14,8 +14,8 @@ use crate::observation::Observation;
 
 impl Rule {
     pub(super) fn is_refused_by(self, response: &Observation<'_>) -> bool {
-        // Kafka has dozens of errors for these, and no such request can succeed.
-        if (self.finding, self.variant) == (VALUE.finding, VALUE.variant) || self == TWICE {
+        // Kafka has dozens of errors for these.
+        if self == VALUE || self == TWICE {
             return response.has_failure();
         }
         response.error_among(self.refusals()).is_some()

@@ -1,6 +1,6 @@
-//! Well-formed requests that Apache Kafka always refuses, for a value or for naming a subject twice.
+//! Well-formed requests that Apache Kafka's brokers refuse, for a value or for naming a subject twice.
 //!
-//! They need no response, because the next broker may be less lenient than the one in the capture.
+//! They need no response. But controllers and earlier releases accept some, so one that succeeds is harmless.
 
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_protocol::refusal::Refusal;
@@ -11,8 +11,8 @@ use super::{Harm, Rule, Violations};
 use crate::model::CitedField;
 use crate::observation::{Observation, Outlined};
 
-pub(super) const VALUE: Rule = Rule { finding: "malformed-request", variant: "value", harm: Harm::Known };
-pub(super) const TWICE: Rule = Rule { finding: "repeated-subject", variant: "", harm: Harm::Known };
+pub(super) const VALUE: Rule = Rule { finding: "malformed-request", variant: "value", harm: Harm::IfRefused };
+pub(super) const TWICE: Rule = Rule { finding: "repeated-subject", variant: "", harm: Harm::IfRefused };
 
 #[inline]
 pub(super) fn check(request: &Observation<'_>, violations: &mut Violations) {
@@ -31,8 +31,7 @@ pub(super) fn check(request: &Observation<'_>, violations: &mut Violations) {
 
 #[cold]
 fn add_value(request: &Observation<'_>, refusal: &Refusal, violations: &mut Violations) {
-    let rule = if refusal.is_accepted_by_older { Rule { harm: Harm::IfRefused, ..VALUE } } else { VALUE };
-    let violation = violations.add_at(rule, request, (&refusal.path, refusal.span));
+    let violation = violations.add_at(VALUE, request, (&refusal.path, refusal.span));
     violation.describe(RefusedValue {
         field: refusal.field.clone(),
         statement: refusal.statement.clone(),
