@@ -20,6 +20,12 @@ impl Time {
     #[doc(hidden)]
     pub const TEXT_LENGTH: usize = 30;
 
+    /// Before every other time.
+    pub const MIN: Self = Self::from_nanoseconds(i64::MIN);
+
+    /// After every other time.
+    pub const MAX: Self = Self::from_nanoseconds(i64::MAX);
+
     /// Converts from nanoseconds since 1970-01-01T00:00:00Z.
     pub const fn from_nanoseconds(nanoseconds: i64) -> Self {
         Self(nanoseconds)

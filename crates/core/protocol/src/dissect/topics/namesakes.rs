@@ -148,7 +148,7 @@ impl Namesakes {
     pub(super) fn is_replaced(&self, generation: u32, version: u64) -> bool {
         let replaced_since = self.get(generation).and_then(|topic| topic.replaced_since);
         replaced_since.is_some_and(|since| since <= version)
-            && self.at(Time::from_nanoseconds(i64::MAX), version, Servers::default) != generation
+            && self.at(Time::MAX, version, Servers::default) != generation
     }
 
     /// Adds a topic that the name doesn't mean.

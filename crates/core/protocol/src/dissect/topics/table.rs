@@ -405,6 +405,10 @@ impl Table {
 
     fn set(&mut self, id: TopicId, entry: Entry) {
         self.changes.push(id);
+        // A name that passes back and forth between two ids changes neither, and must not lengthen their histories.
+        if self.ids.get(&id).is_some_and(|known| known.says_the_same_as(&entry)) {
+            return;
+        }
         self.unseen_ids -= usize::from(self.is_unseen(id));
         self.unseen_ids += usize::from(entry.cluster.is_none());
         let before = self.ids.remove(&id).map(Box::new);
@@ -551,6 +555,11 @@ impl Entry {
             // Only a broker or controller says for certain which cluster has a topic, and the first one counts.
             (_, Some(own)) => own == cluster || evidence.is_current() && !self.is_at_home,
         }
+    }
+
+    fn says_the_same_as(&self, other: &Self) -> bool {
+        let facts = |entry: &Self| (entry.cluster, entry.basis, entry.is_used, entry.is_at_home);
+        self.topic == other.topic && facts(self) == facts(other)
     }
 
     /// A copy without the earlier versions.
