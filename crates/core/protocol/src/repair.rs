@@ -280,7 +280,16 @@ impl Repairer {
         let Choice { mut repairs, is_sure } = found.candidates.choose(&symptom, frame);
         let more = repairs.len().saturating_sub(MAX_REPAIRS);
         repairs.truncate(MAX_REPAIRS);
-        if matches!(kind, Some(FaultKind::Truncated { .. })) && repairs.is_empty() {
+        // A body that ends before its declared size is wrong, whatever the rest would have been.
+        let is_cut = matches!(kind, Some(FaultKind::Truncated { .. }));
+        let has_last_field = match &problem.fault {
+            Some(fault) => is_cut && is_suspect(fault),
+            None => problem.payload.is_none() && !problem.in_records,
+        };
+        let ends_early = has_last_field && layout.truncated > 0 && may_have_wrong_size(layout);
+        if repairs.is_empty() && ends_early {
+            "the last field ends before the declared size".clone_into(&mut symptom.text);
+        } else if repairs.is_empty() && is_cut {
             return None;
         }
         let mut fault = problem.fault.clone();
@@ -304,6 +313,7 @@ impl Repairer {
             reception: found.reception.clone(),
             is_sure,
             is_torn: false,
+            ends_early,
             is_searched,
             is_over_budget,
             withheld,

@@ -33,6 +33,7 @@ pub(super) fn diagnose<'p>(options: DecodeOptions<'p>, layout: &MessageLayout<'p
         // Unless a mistake explains a checksum, it may be right for data that was changed later.
         is_sure: faults.iter().all(|fault| matches!(fault.kind, FaultKind::Crc { mistake: Some(_), .. })),
         is_torn: false,
+        ends_early: false,
         is_searched: false,
         is_over_budget: false,
         withheld,

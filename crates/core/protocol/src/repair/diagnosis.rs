@@ -32,6 +32,8 @@ pub struct Diagnosis {
     pub(super) is_sure: bool,
     /// Another request begins inside this one, where `symptom` says.
     pub(super) is_torn: bool,
+    /// The message lacks bytes of its declared size, but has all of its fields.
+    pub ends_early: bool,
     /// All small changes to the message were tried.
     pub(super) is_searched: bool,
     /// None were tried, because the run has had too many such messages.

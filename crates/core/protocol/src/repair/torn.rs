@@ -110,6 +110,7 @@ pub(super) fn diagnose<'p>(options: DecodeOptions<'p>, layout: &MessageLayout<'p
         reception: None,
         is_sure: false,
         is_torn: true,
+        ends_early: false,
         is_searched: false,
         is_over_budget: false,
         symptom: tear.mistake(),

@@ -175,10 +175,11 @@ impl<'p> ObservationReader<'p> {
         let Some(diagnosis) = self.repairer.diagnose(options, &message.layout, message.frame) else { return };
         diagnosis.note_misread_ids(message.topics, &message.layout, message.frame);
         // A size that is too high makes a complete message look incomplete.
+        let is_explained = diagnosis.ends_early || !diagnosis.repairs.is_empty();
         let is_certain = !observation.is_incomplete
             || diagnosis.is_torn()
             || diagnosis.fault.as_ref().is_some_and(Fault::is_sealed) && !message.is_doubtful()
-            || !diagnosis.repairs.is_empty() && !message.inferred && message.assumed_version.is_none();
+            || is_explained && !message.inferred && message.assumed_version.is_none();
         if let Some((layout, frame)) = diagnosis.trusted(&message.layout, message.frame) {
             let trusted = Message { envelope: Envelope { layout, ..message.envelope }, frame, ..*message };
             let fault = observation.fault.take();

@@ -175,7 +175,7 @@ fn broken_rule(side: Side, diagnosis: &Diagnosis) -> Rule {
     let has_only_surplus = diagnosis.fault.is_none();
     let harm = match &diagnosis.reception {
         // Even if this message is answered, the next one is lost.
-        _ if diagnosis.first().kind == Kind::Size => Harm::Known,
+        _ if diagnosis.first().kind == Kind::Size || diagnosis.ends_early => Harm::Known,
         Some(Reception::Different(_)) => Harm::Known,
         // Other clients than Java's rely on what its parser overlooks, such as the sizes of tagged fields.
         Some(_) if side == Side::Response && !has_only_surplus => Harm::Known,
