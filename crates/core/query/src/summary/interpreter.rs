@@ -2,7 +2,7 @@
 
 #![allow(clippy::inline_always, reason = "these run for each struct, and do little")]
 
-use kafkascope_protocol::dissect::{DecodeOptions, Fault, Member, Part, Span, TopicNames, Value, Visitor};
+use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Member, Part, Span, TopicNames, Value, Visitor};
 use kafkascope_protocol::protocol::{Catalog, Field, Plan};
 use kafkascope_protocol::select::{FieldConsumer, FieldValue, ScopeId};
 
@@ -274,5 +274,12 @@ impl<'p, C: Collector> FieldConsumer<'p, Action> for Interpreter<'_, 'p, C> {
 
     fn fault(&mut self, fault: &Fault) {
         self.state.anomalies.fault(fault);
+        // A partition without a text would be left out, and its topic with it.
+        if matches!(fault.kind, FaultKind::Truncated { .. })
+            && fault.name == "Records"
+            && let Some((slot, frame)) = self.program.records.and_then(|target| self.state.slot(target))
+        {
+            slot.texts().next_text(frame.is_muted, |out| out.push_str("records cut off"));
+        }
     }
 }

@@ -19,6 +19,8 @@ pub(super) struct Program<'p> {
     /// Properties of the selected structs, by [`ScopeId`].
     pub(super) scopes: Vec<ScopePlan>,
     pub(super) has_watermarks: bool,
+    /// The slot for the records of a partition.
+    pub(super) records: Option<Target>,
 }
 
 /// The text about a message, or about one element of a block.
@@ -73,8 +75,9 @@ pub(super) struct ScopePlan {
 impl<'p> Program<'p> {
     /// Compiles a rule. Alternatives with fields that this version doesn't have are dropped.
     pub(super) fn new(plan: &'p Plan, rule: &Rule) -> Self {
+        let selection = Selection::new(plan);
         let mut program =
-            Self { selection: Selection::new(plan), frames: Vec::new(), scopes: Vec::new(), has_watermarks: false };
+            Self { selection, frames: Vec::new(), scopes: Vec::new(), has_watermarks: false, records: None };
         program.frame(rule, ScopeId::TOP, 0);
         if plan.top().has_errors {
             program.select_errors();
@@ -149,6 +152,9 @@ impl<'p> Program<'p> {
                     for path in paths {
                         let target = self.next_slot(frame, level);
                         let Some(field) = self.selection.select(scope, path, Action::Fill(target)) else { continue };
+                        if field.key() == "records" {
+                            self.records = Some(target);
+                        }
                         let plan = SlotPlan {
                             format: format.clone(),
                             condition: *condition,
