@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use crate::{frame, json_lines, kafkascope, stdout};
 
 pub(crate) const FIN: u8 = 0x01;
-const SYN: u8 = 0x02;
+pub(crate) const SYN: u8 = 0x02;
 const RST: u8 = 0x04;
 pub(crate) const ACK: u8 = 0x10;
 

@@ -3,7 +3,7 @@
 use kafkascope_protocol::protocol::Side;
 use serde_json::Value;
 
-use crate::stacks::{ACK, BROKER, CLIENT, FIN, Wire};
+use crate::stacks::{ACK, BROKER, CLIENT, FIN, SYN, Wire};
 use crate::{capture, frame, json_for, json_lines, output_for, stderr, stdout};
 
 /// The middle of a connection on which all messages have the correlation id 0.
@@ -118,7 +118,12 @@ fn equal_ids_keep_their_pairs_if_the_capture_lacks_messages() {
         ("q1 r1 q2 -r2 -q3 r3 q4 r4 q5 r5 q6 r6", &[1, 4, 5, 6]),
         ("q1 q2 r1 q3 r2 q4 r3 r4", &[1, 2, 3, 4]),
         ("-q1 -q2 r1 r2 q3 q4 r3 r4", &[3, 4]),
-        ("q1 q2 r1 q3 -r2 q4 r3 q5 r4 r5", &[1, 3, 4, 5]),
+        // Up to the first response after the gap, TCP's acknowledgments are the same in these two.
+        ("q1 q2 r1 q3 -r2 q4 r3 q5 r4 r5", &[1, 5]),
+        ("q1 q2 r1 q3 -r2 -r3 q4 r4 q5 r5", &[1]),
+        ("q1 r1 q2 q3 -r2 r3 q4 r4", &[1, 3, 4]),
+        ("q1 r1 -q2 q3 r2 r3 q4 r4", &[1, 3, 4]),
+        ("q1 r1 q2 q3 q4 -r2 r3 r4 q5 r5", &[1, 4, 5]),
     ] {
         assert_eq!(Talk::play(steps).paired(), expected, "{steps}");
     }
@@ -235,4 +240,38 @@ fn responses_that_the_client_cuts_off_are_not_empty() {
         text.contains("growing-lag") && !text.contains("got no records") && !text.contains("get nothing"),
         "{text}"
     );
+}
+
+/// The capture is on the client's host. The broker is 30 ms away in each direction, and works for 10 ms on each request.
+#[test]
+fn a_round_trip_is_not_queued_time() {
+    // The broker is idle when the second request arrives, or has 6 ms of work left.
+    for (pause, queued) in [(40, 0.0), (4, 6.0)] {
+        let mut wire = Wire::new();
+        let (ask, answer) = (heartbeat(2), throttled_heartbeat(0));
+        let (asked, answered) = (|count| 100 + count * ask.len() as u32, |count| 200 + count * answer.len() as u32);
+        let steps = [
+            (0, CLIENT, SYN, [99, 0], &[][..]),
+            (60, BROKER, SYN | ACK, [199, 100], &[]),
+            (1, CLIENT, ACK, [100, 200], &ask),
+            (pause, CLIENT, ACK, [asked(1), 200], &ask),
+            (70 - pause, BROKER, ACK, [200, asked(if pause < 10 { 2 } else { 1 })], &answer),
+            (pause.max(10), BROKER, ACK, [answered(1), asked(2)], &answer),
+        ];
+        for (milliseconds, side, flags, numbers, data) in steps {
+            let packet = wire.wait(milliseconds).packet(side, flags, numbers, data);
+            wire.add(&packet);
+        }
+        let rows = json_lines(stdout(&[
+            "export",
+            "-q",
+            "--table",
+            "exchanges",
+            "--fields",
+            "queued_ms,delay_ms",
+            &wire.save(),
+        ]));
+        let times = ["queued_ms", "delay_ms"].map(|key| rows[1][key].as_f64().map(f64::round));
+        assert_eq!(times, [Some(queued), Some(70.0)], "{pause}");
+    }
 }

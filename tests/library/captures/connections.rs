@@ -48,16 +48,8 @@ fn dead_broker_resets_and_refuses_connections() {
 
 #[test]
 fn tls_without_a_key_log_is_reported() {
-    let tls = |client, side| {
-        let kind = ConnectionEventKind::OtherProtocol { name: Some(TLS), is_answered: true, closed_by: Some(side) };
-        (client, 9392, kind)
-    };
-    let expected = [
-        tls(58298, Side::Response),
-        tls(58304, Side::Request),
-        tls(58316, Side::Request),
-        tls(58320, Side::Request),
-        tls(58336, Side::Request),
-    ];
+    let kind =
+        ConnectionEventKind::OtherProtocol { name: Some(TLS), is_answered: true, closed_by: Some(Side::Request) };
+    let expected = [58298, 58304, 58316, 58320, 58336].map(|client| (client, 9392, kind));
     assert_eq!(events("captures/44-java-tls13-nokeys.pcap"), expected);
 }

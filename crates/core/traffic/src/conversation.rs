@@ -51,6 +51,7 @@ mod picker;
 mod pool;
 mod proxy;
 mod reason;
+mod round_trip;
 mod search;
 mod session;
 mod shared;

@@ -34,6 +34,7 @@ use super::context::ConnectionContext;
 use super::detect::Detection;
 use super::in_flight::{InFlightRequest, InFlightRequests, Unpairable};
 use super::message::{Envelope, Message, MessageKind, Unanswered};
+use super::round_trip::RoundTrip;
 use super::search::{Found, Search};
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
@@ -77,6 +78,7 @@ pub(super) struct KafkaConnection {
     last_answered: u64,
     backlogs: Backlogs,
     last_response: Option<LastResponse>,
+    round_trip: RoundTrip,
     holding: Holding,
     /// Data segments so far, of both directions.
     segments: u64,
@@ -210,6 +212,7 @@ impl KafkaConnection {
             last_answered: 0,
             backlogs: Backlogs::default(),
             last_response: None,
+            round_trip: RoundTrip::UNKNOWN,
             holding: Holding::default(),
             segments: 0,
             over_limit: false,
@@ -403,7 +406,11 @@ impl KafkaConnection {
         if side == Side::Request {
             self.context.requests_lost();
         }
-        self.in_flight.has_left_out |= side == Side::Response && gap.is_given_up();
+        self.in_flight.may_be_answered |= match side {
+            Side::Response => gap.is_given_up(),
+            // The requests that have waited for this gap may be those of responses that didn't wait as long.
+            Side::Request => self.in_flight.has_unmatched_response,
+        };
         self.search_rest(shared, side);
         let mut bytes = std::mem::take(&mut self.stream(side).buffered.bytes);
         bytes.shrink_to_fit();
@@ -485,7 +492,7 @@ impl KafkaConnection {
         self.count_rest_as_skipped(&mut shared.counters);
         shared.fetch_sessions.close(self.connection.id);
         let reason = match end.how {
-            _ if end.is_one_way || self.in_flight.has_left_out => Unanswered::NotCaptured,
+            _ if end.is_one_way || self.in_flight.may_be_answered => Unanswered::NotCaptured,
             _ if self.responses.resynced => Unanswered::NotCaptured,
             _ if self.responses.position == Position::Unknown && !is_broker_silent => Unanswered::NotCaptured,
             Close::Finished | Close::Reset => Unanswered::Closed,

@@ -1,7 +1,8 @@
 //! Requests that have no response yet, and those that may never have one.
 //!
 //! Some clients give all requests the same correlation id. If the capture lacks one request or response of theirs, the
-//! ids would shift all later pairs by one. The acknowledgments of TCP show where that is the case.
+//! ids would shift all later pairs by one. The acknowledgments of TCP show where that is the case. Where they leave several
+//! requests for a response, it gets none.
 
 use std::collections::VecDeque;
 
@@ -44,8 +45,22 @@ pub(super) struct InFlightRequests {
     last_exchange: Option<LastExchange>,
     /// There may have been responses that weren't captured since the last request was answered.
     may_have_missed: bool,
-    /// Responses were left out since then, because live traffic was too fast.
-    pub(super) has_left_out: bool,
+    /// Responses since then were left out because live traffic was too fast, or came too early to be paired.
+    pub(super) may_be_answered: bool,
+    /// A response since then has had no request.
+    pub(super) has_unmatched_response: bool,
+    doubt: Doubt,
+}
+
+/// Why the next response may not answer the oldest request, although it has the same id.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum Doubt {
+    #[default]
+    None,
+    /// Up to so many further responses may have been in a gap.
+    MissedResponses(usize),
+    /// It answers a request that was in a gap.
+    MissedRequest,
 }
 
 /// Where the last answered request and its response stand in TCP.
@@ -201,7 +216,7 @@ impl InFlightRequests {
         let request = self.remove_first();
         self.answered += 1;
         self.last_exchange = request.as_ref().map(|request| LastExchange { request: request.tcp, response: tcp });
-        (self.may_have_missed, self.has_left_out) = (false, false);
+        (self.may_have_missed, self.may_be_answered, self.has_unmatched_response) = (false, false, false);
         if self.requests.is_empty() {
             spare.give(std::mem::take(&mut self.requests));
             if self.by_correlation.capacity() > 0 {
@@ -213,7 +228,9 @@ impl InFlightRequests {
 
     #[cold]
     fn take_skipped(&mut self, correlation: i32) -> Option<InFlightRequest> {
-        let position = self.skipped.iter().position(|skipped| skipped.request.correlation() == Some(correlation))?;
+        let is_own =
+            |request: &InFlightRequest| request.id != IdUse::Repeated && request.correlation() == Some(correlation);
+        let position = self.skipped.iter().position(|skipped| is_own(&skipped.request))?;
         self.skipped.remove(position).map(|skipped| skipped.request)
     }
 
@@ -255,7 +272,63 @@ impl InFlightRequests {
             let is_in_gap = self.last_exchange.is_none_or(|last| earlier.tcp.acknowledges(last.response));
             missed += usize::from(is_in_gap && later.tcp.acknowledgment != earlier.tcp.acknowledgment);
         }
-        self.skip(missed, time);
+        // The gap had at least one response, also if the client had sent all of these requests before it.
+        let follows_answered = self.last_exchange.is_some() && self.oldest().is_some_and(|oldest| !oldest.follows_gap);
+        if follows_answered && self.candidates(response) > 1 {
+            missed = missed.max(1);
+        }
+        self.skip_namesakes(missed, time);
+        if let further @ 1.. = self.candidates(response).saturating_sub(1) {
+            self.doubt = Doubt::MissedResponses(further);
+        }
+    }
+
+    /// Whether a gap hides which of the requests with one id a response answers.
+    #[inline]
+    pub(super) fn hides_request_of(&mut self, response: TcpNumbers, time: Time) -> bool {
+        let follows_gap = self.oldest().is_some_and(|oldest| oldest.follows_gap && oldest.id == IdUse::Repeated);
+        if follows_gap || self.is_in_doubt() {
+            self.doubt = self.doubt_about(response, time);
+        }
+        self.is_in_doubt()
+    }
+
+    /// The answer of the last call of [`InFlightRequests::hides_request_of`].
+    pub(super) fn is_in_doubt(&self) -> bool {
+        self.doubt != Doubt::None
+    }
+
+    #[cold]
+    fn doubt_about(&mut self, response: TcpNumbers, time: Time) -> Doubt {
+        if let Doubt::MissedResponses(further) = self.doubt {
+            let further = further.min(self.candidates(response).saturating_sub(1));
+            if further == 0 {
+                return Doubt::None;
+            }
+            // Whichever request it answers, the oldest one waits no longer.
+            self.skip_namesakes(1, time);
+            return Doubt::MissedResponses(further);
+        }
+        // The response to the missing request comes first, unless it has come already or is missing too.
+        let has_had_its_turn = self.has_unmatched_response || self.may_have_missed || self.last_exchange.is_none();
+        if has_had_its_turn { Doubt::None } else { Doubt::MissedRequest }
+    }
+
+    /// The number of requests with the id of the oldest one that the broker had got when it sent a response.
+    fn candidates(&self, response: TcpNumbers) -> usize {
+        let correlation = self.oldest().and_then(InFlightRequest::correlation);
+        let is_candidate =
+            |request: &&InFlightRequest| request.correlation() == correlation && response.acknowledges(request.tcp);
+        self.requests.iter().take(FEW).take_while(is_candidate).count()
+    }
+
+    /// Skips the oldest requests for good, because a later response with their id would be that of a later request.
+    fn skip_namesakes(&mut self, count: usize, time: Time) {
+        for request in self.requests.iter_mut().take(count) {
+            request.id = IdUse::Repeated;
+        }
+        self.may_have_missed |= count > 0;
+        self.skip(count, time);
     }
 
     /// The oldest request, which the next response should answer.

@@ -1,6 +1,7 @@
 //! One TCP connection: SYN, FIN, RST, and two streams.
 #![allow(clippy::inline_always, reason = "called for each packet, but also from rare paths")]
 
+mod alerts;
 mod attempt;
 mod subflow;
 
@@ -10,6 +11,7 @@ use std::sync::Arc;
 
 use kafkascope_base::time::Time;
 
+use self::alerts::LastAlert;
 use self::attempt::Attempt;
 use self::subflow::Subflow;
 use super::half::{HalfConnection, Payload, Undelivered};
@@ -90,6 +92,7 @@ pub(super) struct Flow {
     /// Set while it may be the only subflow with data of a Multipath TCP connection.
     subflow: Option<Box<Subflow>>,
     reset: Option<Reset>,
+    alert: Option<LastAlert>,
     is_waiting: bool,
     is_closed: bool,
     /// There was a packet since the eviction clock last reset this.
@@ -181,6 +184,7 @@ impl Flow {
             reset: None,
             is_waiting: false,
             is_closed: false,
+            alert: None,
             is_recent: true,
         }
     }
@@ -350,6 +354,7 @@ impl Flow {
         if self.witnesses[0] != segment.place.capture {
             self.enter_capture(side, segment, out);
         }
+        LastAlert::update(&mut self.alert, side, segment);
         let is_report_due = out.watcher.is_enabled && self.watch(side, segment, out);
         let direction = self.direction(side);
         let (half, peer) = self.halves.of(side);
@@ -578,7 +583,8 @@ impl Flow {
         let reset = self.reset.map(|reset| (reset.packets, reset.time, reset.sender, true));
         let all = [fin(&self.halves.low, Endpoint::Low), fin(&self.halves.high, Endpoint::High), reset];
         let (_, time, sender, is_reset) = all.into_iter().flatten().min_by_key(|(packets, ..)| *packets)?;
-        Some(FirstClose { by: self.direction(sender), time, is_reset })
+        let closer = self.alert.and_then(|alert| alert.sender_before(time)).unwrap_or(sender);
+        Some(FirstClose { by: self.direction(closer), time, is_reset: is_reset && closer == sender })
     }
 
     fn apply<S: StreamSink + ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &mut Output<'_, S>) {

@@ -208,7 +208,7 @@ impl End {
 /// The first FIN or RST of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FirstClose {
-    /// Stream of its sender.
+    /// Stream of its sender, or of the side whose TLS alert it answers.
     pub by: Direction,
     /// Time of its packet.
     pub time: Time,

@@ -44,6 +44,7 @@ pub use handshake::tls_record_length;
 pub use hellos::OpenHellos;
 pub use keylog::KeyLog;
 pub(super) use outline::HandshakeReader;
+pub(super) use outline::is_alert_record;
 pub use outline::{Alert, Handshake, Stage};
 #[cfg(test)]
 pub(crate) use recognition::starts_record;

@@ -119,6 +119,8 @@ pub struct Sent {
     pub recovery: i64,
     /// Bytes that were acknowledged but aren't in the capture, so they were lost there and not on the network.
     pub not_captured: u64,
+    /// When a packet last showed that earlier bytes were missing. It only has a meaning with `not_captured`.
+    pub last_hole: Time,
     /// The shortest time from a segment to its acknowledgment, once several were timed. The round trip from the capture
     /// point to the receiver is no longer than that.
     pub quickest_acknowledgment: Option<i64>,
@@ -138,6 +140,8 @@ pub struct Sent {
     pub zero_window_time: i64,
     /// Its first FIN or RST.
     pub closed: Option<Mark>,
+    /// The receiver has acknowledged one number more than was captured at the end of the stream, as it does for a FIN.
+    pub has_unseen_end: bool,
     /// How it has waited for data of the other side.
     pub waits: Waits,
     /// Payload of captured segments that can't be read: it was cut off, or a slice has masked all of it.

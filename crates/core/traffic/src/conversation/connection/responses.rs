@@ -62,6 +62,8 @@ pub(super) struct LastResponse {
     request: Option<NonZeroU64>,
     key: Option<ApiKey>,
     mute: Mute,
+    /// Its numbers, if they show all that the broker had got when it was done with the response.
+    tcp: Option<TcpNumbers>,
 }
 
 /// How long a response waits for its request, which may be after a gap that the reassembler has not given up on yet
@@ -116,7 +118,8 @@ impl KafkaConnection {
     /// Whether the request of a response is known to be missing, so that the response needn't wait for it.
     fn lacks_request(&self, frame: &Frame<'_>, bytes: &[u8]) -> bool {
         let is_id_reused = self.in_flight.oldest().is_some_and(|oldest| oldest.correlation() == correlation_id(bytes));
-        (is_id_reused && self.in_flight.are_later_than(bytes, frame.tcp)) || self.is_before_first_request(frame, bytes)
+        let is_for_other = || self.in_flight.are_later_than(bytes, frame.tcp) || self.in_flight.is_in_doubt();
+        (is_id_reused && is_for_other()) || self.is_before_first_request(frame, bytes)
     }
 
     /// Removes the request that a response answers.
@@ -134,6 +137,9 @@ impl KafkaConnection {
         }
         if self.in_flight.are_later_than(bytes, frame.tcp) {
             return self.unawaited.take(correlation_id(bytes)?, frame.tcp, self.last_answered);
+        }
+        if self.in_flight.hides_request_of(frame.tcp, frame.time) {
+            return None;
         }
         if frame.marks.has(Marks::UNSIZED) {
             let start = [&[0; 4], bytes.get(..4)?].concat();
@@ -172,7 +178,7 @@ impl KafkaConnection {
             });
             let is_undecided = !has_expired && self.needs_later_requests(&early.frame);
             let request = if is_undecided { None } else { self.take_request(shared, &early.frame, &early.bytes) };
-            if request.is_none() && !has_expired {
+            if request.is_none() && !has_expired && !self.in_flight.is_in_doubt() {
                 self.early.push_front(early);
                 return;
             }
@@ -262,6 +268,7 @@ impl KafkaConnection {
             return;
         }
         let is_earlier = self.answers_earlier_request(&frame);
+        self.in_flight.has_unmatched_response |= !is_earlier;
         shared.counters.earlier_requests += u64::from(is_earlier);
         shared.counters.unmatched += u64::from(!is_earlier);
         let (catalog, identified) = (shared.catalog, self.identify(shared, &frame));
@@ -328,7 +335,7 @@ impl KafkaConnection {
         let is_complete = self.requests.position != Position::Unknown
             && self.complete_from <= self.last_answered
             && (self.has_start || self.last_answered > 0);
-        if !is_complete || self.in_flight.are_later_than(frame.bytes, frame.tcp) {
+        if !is_complete || self.in_flight.are_later_than(frame.bytes, frame.tcp) || self.in_flight.is_in_doubt() {
             return None;
         }
         let oldest = self.in_flight.oldest().filter(|request| request.time <= frame.time)?;
@@ -354,13 +361,18 @@ impl KafkaConnection {
             request: request.and_then(|request| NonZeroU64::new(request.index)),
             key: request.and_then(InFlightRequest::key),
             mute: throttle.mute(frame.time.after(-transfer)),
+            tcp: request
+                .is_some_and(|request| transfer == 0 && frame.tcp.acknowledges(request.tcp))
+                .then_some(frame.tcp),
         });
         let request = request?;
         let latency = frame.time.since(request.time);
-        let queued = last.map_or(0, |last| last.time.since(request.time)).min(latency).max(0);
+        self.round_trip.add_latency(latency);
+        let queued = last.map_or(0, |last| self.queued_behind(&last, request)).min(latency).max(0);
         let mute = last.map_or(if self.has_start { Mute::Off } else { Mute::Unknown }, |last| last.mute);
         let last = last.filter(|_| queued > 0);
-        let mut throttled = mute.part_of(request.time.after(queued), frame.time);
+        let turn = request.time.after(queued).after(self.round_trip.estimate(self.connection.round_trip));
+        let mut throttled = mute.part_of(turn.min(frame.time), frame.time);
         let round_trip = self.connection.round_trip.unwrap_or(0);
         let times = Handling { total: latency - queued - throttled, transfer, round_trip };
         let polled =
@@ -384,6 +396,16 @@ impl KafkaConnection {
         self.backlogs.is_caught_up &= !layout.marks.has(Marks::RECORDS_NOT_LOGGED);
         let InFlightRequest { index, wait, is_skipped, tag, .. } = *request;
         Some(AnsweredRequest { request: index, latency, wait, is_out_of_order: is_skipped, tag, timing })
+    }
+
+    /// For how long a request had been at the broker when that sent the previous response. It is negative if it came later.
+    #[inline]
+    fn queued_behind(&mut self, last: &LastResponse, request: &InFlightRequest) -> i64 {
+        let overlap = last.time.since(request.time);
+        if overlap > 0 && last.tcp.is_some_and(|tcp| tcp.awaits(request.tcp)) {
+            self.round_trip.add_crossing(overlap);
+        }
+        overlap.saturating_sub(self.round_trip.estimate(self.connection.round_trip))
     }
 
     /// The time of the oldest response that waits for its request.

@@ -56,6 +56,21 @@ fn reports_who_closes_first() {
 }
 
 #[test]
+fn the_side_that_ends_its_tls_session_has_closed() {
+    let closer = |record: &str| {
+        let mut capture = Capture::exchange();
+        capture.client(".", 103, record).broker("F", 203, "").client("F", 103 + record.len() as u32, "");
+        capture.ends()[0].1.map(|(by, ..)| by)
+    };
+    let record =
+        |kind: char, length: u8| format!("{kind}\x03\x03\0{}{}", char::from(length), "x".repeat(length.into()));
+    // An alert of TLS 1.2, one of TLS 1.3, and data.
+    assert_eq!(closer(&record('\x15', 26)), Some(Direction::Forward));
+    assert_eq!(closer(&record('\x17', 19)), Some(Direction::Forward));
+    assert_eq!(closer(&record('\x17', 60)), Some(Direction::Backward));
+}
+
+#[test]
 fn reports_whether_the_responder_sent_data() {
     assert!(Capture::exchange().ends()[0].2);
     let mut capture = Capture::new();

@@ -131,6 +131,13 @@ impl Alert {
     }
 }
 
+/// Whether these bytes are one record that has an alert, or the size of an encrypted one in TLS 1.3.
+#[inline]
+pub(in crate::stream) fn is_alert_record(bytes: &[u8]) -> bool {
+    let [content @ (ALERT | APPLICATION_DATA), 3, _, 0, length, body @ ..] = bytes else { return false };
+    body.len() == usize::from(*length) && (*content == ALERT || ALERT_SIZES.contains(&body.len()))
+}
+
 /// Reads the start of both streams of a connection.
 #[derive(Debug, Default)]
 pub(in crate::stream) struct HandshakeReader {

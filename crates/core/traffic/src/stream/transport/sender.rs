@@ -32,6 +32,8 @@ pub(super) struct Sender {
     /// The end of what was sent, and of what was acknowledged.
     next: i64,
     acknowledged: i64,
+    /// The end of the data that was captured.
+    data_end: i64,
     /// Parts before `next` that weren't captured.
     holes: Vec<Range<i64>>,
     /// There may be more of them before this position.
@@ -93,9 +95,11 @@ impl Sender {
     /// Forgets the traffic and troubles before the period that ends now.
     pub(super) fn start_period(&mut self) {
         let Sent { packets, syns, max_segment_size, window_scale, largest_window, closed, .. } = self.sent;
-        let Sent { largest_delivered, not_captured, quickest_acknowledgment, unreadable_bytes, .. } = self.sent;
+        let Sent { largest_delivered, not_captured, last_hole, quickest_acknowledgment, unreadable_bytes, .. } =
+            self.sent;
         let opening = Sent { packets, syns, max_segment_size, window_scale, largest_window, closed, ..Sent::default() };
-        let lasting = Sent { largest_delivered, not_captured, quickest_acknowledgment, unreadable_bytes, ..opening };
+        let lasting =
+            Sent { largest_delivered, not_captured, last_hole, quickest_acknowledgment, unreadable_bytes, ..opening };
         self.syns.take_if(|_| self.earlier.is_some());
         self.earlier = Some(Box::new(std::mem::replace(&mut self.sent, lasting)));
         (self.last_recovery, self.earlier_stall) = (0, None);
@@ -205,6 +209,9 @@ impl Sender {
                 };
         }
         self.sent.unreadable_bytes += u64::from(if is_masked(segment.payload) { size } else { segment.truncated });
+        if size > 0 {
+            self.data_end = self.data_end.max(end);
+        }
         self.sent.segments += u64::from(size > 0 && (end > self.next || is_again));
         if start < self.next && end > start {
             let may_be_new = self.fill(start..end) || start < self.forgotten;
@@ -218,7 +225,7 @@ impl Sender {
         }
         if end > self.next {
             notes |= Notes::FOLLOWS_GAP.when(start > self.next + 1);
-            self.skip_to(start);
+            self.skip_to(start, segment.time);
             self.next = end;
             if size > 0 {
                 self.pause(mark.time);
@@ -243,7 +250,7 @@ impl Sender {
     }
 
     /// Notes that the bytes before a position were sent, whether they were captured or not.
-    fn skip_to(&mut self, position: i64) {
+    fn skip_to(&mut self, position: i64, now: Time) {
         // A FIN or a keep-alive accounts for one.
         if position > self.next + 1 {
             if self.holes.len() >= MAX_HOLES {
@@ -252,6 +259,7 @@ impl Sender {
                 self.forgotten = self.forgotten.max(oldest.end);
             }
             self.holes.push(self.next..position);
+            self.sent.last_hole = now;
         }
         self.next = self.next.max(position);
     }
@@ -337,7 +345,7 @@ impl Sender {
         let position = segment.acknowledgment.and_then(|all| self.position(all));
         let Some(position) = position.filter(|position| position - self.next < MAX_HOLE) else { return notes };
         if position > self.acknowledged {
-            self.skip_to(position);
+            self.skip_to(position, segment.time);
             notes |= Notes::ACKNOWLEDGES_UNSEEN.when(self.has_hole_in(&(self.acknowledged..position)));
             self.advance(position, mark);
         } else if let Some(stall) = &mut self.stall {
@@ -421,6 +429,7 @@ impl Sender {
         let end = self.end();
         sent.bytes = end.max(0).unsigned_abs();
         sent.not_captured += self.holes.iter().map(|hole| self.missed(hole)).sum::<u64>();
+        sent.has_unseen_end = !self.has_fin && self.data_end > 0 && self.acknowledged == self.data_end + 1;
         sent.unacknowledged = (end - self.acknowledged).max(0).unsigned_abs();
         sent.last_stall = self.stall.map(|stall| match stall {
             Stall { is_reset: true, .. } => stall,
