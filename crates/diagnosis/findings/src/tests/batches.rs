@@ -160,6 +160,17 @@ fn a_batch_may_overtake_those_that_wait_at_the_previous_leader() {
 }
 
 #[test]
+fn a_batch_that_awaits_its_retry_is_no_gap() {
+    const CONCURRENT_TRANSACTIONS: i64 = 51;
+    let (first, third) = ((numbered(0, 0), Ok(0)), (numbered(0, 10), Err(OUT_OF_ORDER)));
+    for error in [CONCURRENT_TRANSACTIONS, NOT_LEADER_OR_FOLLOWER] {
+        let second = (numbered(0, 5), Err(error));
+        assert_eq!(found(sent(&[first.clone(), second, third.clone()])), [""; 0], "{error}");
+    }
+    assert_eq!(found(sent(&[first, third])).len(), 1);
+}
+
+#[test]
 fn a_tolerated_flaw_is_a_note() {
     for (answer, severity) in [(Ok(0), Severity::Note), (Err(87), Severity::Error)] {
         let findings = sent(&[(RecordBatch { base_offset: 3, ..plain(0) }, answer)]).findings();

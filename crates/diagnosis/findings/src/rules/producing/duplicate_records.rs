@@ -10,7 +10,7 @@ use crate::prelude::*;
 
 figures! {
     #[fills("Summary")]
-    struct Duplicates { resent: u64, records: u64, possible: Option<u64> }
+    struct Duplicates { resent: u64, records: u64, possible: Option<u64>, has_third_copies: bool }
 
     #[fills("Summary: possible")]
     struct PossibleDuplicates { resent: u64, possible: u64, are_all_possible: bool }
@@ -25,14 +25,15 @@ struct Retries {
     resent: u64,
     duplicates: u64,
     possible_duplicates: u64,
+    has_third_copies: bool,
 }
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (writer, retries) in retries_by_writer(cx) {
         let possible = retries.possible_duplicates;
         let case = if retries.duplicates > 0 {
-            let figures =
-                Duplicates { resent: retries.resent, records: retries.duplicates, possible: unless_zero(possible) };
+            let Retries { resent, duplicates, has_third_copies, .. } = retries;
+            let figures = Duplicates { resent, records: duplicates, possible: unless_zero(possible), has_third_copies };
             cases.add(writer.subject(), &retries.proving_requests, figures)
         } else if possible > 0 {
             let resent = retries.resent.max(possible);
@@ -58,6 +59,7 @@ fn retries_by_writer(cx: &Context<'_>) -> Ordered<TopicWriter, Retries> {
         if written.duplicates > 0 {
             retries.proving_requests.append(&mishaps.resends);
             retries.duplicates += written.duplicates;
+            retries.has_third_copies |= mishaps.has_third_copies;
         }
     }
     by_writer

@@ -46,6 +46,8 @@ struct Producer {
     /// The highest epoch that it has sent, and its last request.
     epoch: i64,
     sent: Moment,
+    /// The sequence number after the batches that it has sent in that epoch, whether they were acknowledged or not.
+    numbered: i64,
     /// `None` after a batch that wasn't acknowledged.
     run: Option<Run>,
 }
@@ -105,13 +107,15 @@ impl Sequences {
             return;
         }
         let sent = Moment::of(append.request);
+        let end = sequence.saturating_add(append.records) % MODULUS;
         // A new test broker gives out the same id and epoch again, and their new owner rightly starts at 0.
         let is_reissued = |state: &Producer| {
             let is_repeated = |&(epoch, message): &(i64, u64)| epoch <= state.epoch && message > state.sent.message;
             sequence == 0 && self.issued.get(&producer).is_some_and(is_repeated)
         };
         let Some(state) = self.all.get_mut(&(producer, append.place)).filter(|state| !is_reissued(state)) else {
-            self.all.insert((producer, append.place), Producer { epoch, sent, run: Run::after(None, append, numbers) });
+            let run = Run::after(None, append, numbers);
+            self.all.insert((producer, append.place), Producer { epoch, sent, numbered: end, run });
             return;
         };
         let run = if epoch == state.epoch { state.run } else { None };
@@ -128,9 +132,19 @@ impl Sequences {
             _ if is_next => Run::after(run, append, numbers),
             _ => Run::after(None, append, numbers),
         };
+        let is_stored_beyond = append.offset.is_some() && distance(state.numbered, end).is_some();
+        if epoch > state.epoch || epoch == state.epoch && (sequence == state.numbered || is_stored_beyond) {
+            state.numbered = end;
+        }
         state.epoch = state.epoch.max(epoch);
         state.sent = sent;
     }
+}
+
+/// How far a sequence number is ahead of another one. `None` if it is behind.
+fn distance(from: i64, to: i64) -> Option<i64> {
+    let distance = (to - from).rem_euclid(MODULUS);
+    (distance < MODULUS / 2).then_some(distance)
 }
 
 impl Run {
@@ -170,6 +184,7 @@ impl Producer {
             is_watched: self.sent.connection == response.connection
                 && self.sent.message < append.request.index
                 && known.coverage.between(self.sent, response, Aspect::Contents).is_some(),
+            follows_sent: distance(numbers.sequence, self.numbered).is_some(),
             counterpart: run.map_or(self.sent, |run| run.last.moment),
         };
         match (numbers.epoch.cmp(&self.epoch), run) {
@@ -191,6 +206,8 @@ struct Irregular<'o, 'p> {
     run: Option<Run>,
     /// The capture has everything on its connection since the producer's previous batch.
     is_watched: bool,
+    /// The producer has sent all batches before it. Some may have been refused, and await their retry.
+    follows_sent: bool,
     /// The earlier message that it contradicts.
     counterpart: Moment,
 }
@@ -230,7 +247,7 @@ impl Irregular<'_, '_> {
         let Some(gap) = self.gap_after(run.next) else { return };
         let is_accepted = self.check_accepted_gap(run.next, gap, violations);
         let may_overtake = run.handover > Some(self.append.request.time);
-        if gap > 0 && (is_accepted || self.is_refused() && !may_overtake) {
+        if gap > 0 && !self.follows_sent && (is_accepted || self.is_refused() && !may_overtake) {
             self.blame_client(SKIPPED, OtherSequence { place, producer, sequence, expected: run.next }, violations);
         } else if gap == 0 && self.is_refused() {
             self.blame_broker(NEXT_REFUSED, Field::Error, CalledOutOfOrder { place, producer, sequence }, violations);
@@ -263,8 +280,7 @@ impl Irregular<'_, '_> {
 
     /// How many sequence numbers the batch leaves out. `None` if it goes back.
     fn gap_after(&self, expected: i64) -> Option<i64> {
-        let gap = (self.numbers.sequence - expected).rem_euclid(MODULUS);
-        (gap < MODULUS / 2).then_some(gap)
+        distance(expected, self.numbers.sequence)
     }
 
     /// The offset of the batch, if that lies after a run.

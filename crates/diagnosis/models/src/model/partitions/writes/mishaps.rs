@@ -25,6 +25,7 @@ const ERRORS_OF_ONE_LEADER: [i64; 5] = [
 ];
 
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Mishaps {
     /// Requests that were refused or not answered.
     pub failures: Tally,
@@ -39,6 +40,8 @@ pub struct Mishaps {
     pub resent: u64,
     /// Records that were acknowledged with a second offset.
     pub duplicates: u64,
+    /// Some of these got further offsets.
+    pub has_third_copies: bool,
     /// Acknowledged records that the log didn't gain, because their batch had the sequence number of an earlier one.
     pub deduplicated: u64,
     /// The number of those records that differ from the earlier batch, and so are lost.

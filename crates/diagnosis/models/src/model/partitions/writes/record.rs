@@ -10,6 +10,7 @@ use crate::model::Offset;
 use crate::observation::BatchIdentity;
 
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(super) struct Record {
     pub fingerprint: Fingerprint,
     pub fate: Fate,
@@ -22,6 +23,8 @@ pub(super) struct Record {
     pub was_resent: bool,
     /// It was sent to another partition, and counts there.
     pub is_given_up: bool,
+    /// It was acknowledged with a second offset.
+    is_duplicate: bool,
     /// The offset in its latest acknowledgment.
     offset: Option<Offset>,
     /// The attempts that may have written it without an acknowledgment.
@@ -68,6 +71,7 @@ impl Record {
             is_expected: false,
             was_resent: attempt.is_retry,
             is_given_up: false,
+            is_duplicate: false,
             offset,
             unconfirmed_copies: u32::from(!attempt.is_acknowledged()),
             counted_copies: 0,
@@ -146,7 +150,9 @@ impl Record {
         if !self.is_deduplicated(attempt) {
             let has_second_offset = self.offset.is_some() && offset.is_some() && self.offset != offset;
             if has_second_offset && self.first.broker == attempt.broker {
-                totals.mishaps.duplicates += 1;
+                totals.mishaps.duplicates += u64::from(!self.is_duplicate);
+                totals.mishaps.has_third_copies |= self.is_duplicate;
+                self.is_duplicate = true;
             }
             // The outcome of an attempt can become known after those of later ones, so offsets decide.
             let youngest = totals.youngest_before;

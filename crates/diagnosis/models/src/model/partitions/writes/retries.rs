@@ -155,7 +155,7 @@ impl Retries {
             return None;
         }
         let record = self.records.get(*self.by_contents.get(&contents)? as usize)?;
-        if record.fate.is_failure() {
+        if record.fate.is_failure() || record.was_resent && record.is_acknowledged() {
             return Some(record);
         }
         // One record doesn't show that the others differ from it.
