@@ -9,8 +9,10 @@
 use std::net::IpAddr;
 
 use kafkascope_models::model::{Path, with_transports};
+use kafkascope_models::scene::ListenerSecurity;
 use kafkascope_traffic::stream::Direction;
 
+use super::sasl_mismatch::closed_for_lack_of_login;
 use crate::prelude::*;
 
 /// A client that starts, or whose topic is being created, is done with its lookups sooner.
@@ -36,8 +38,9 @@ figures! {
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let min_count = cx.threshold("count").max(1);
     find_endless_lookups(cx, cases, min_count);
+    let listeners = cx.connectivity.listener_security();
     for (path, connections) in cx.connectivity.paths() {
-        find_early_closes(cx, cases, path, connections, min_count);
+        find_early_closes(cx, cases, path, connections, &listeners, min_count);
     }
 }
 
@@ -124,6 +127,7 @@ fn find_early_closes(
     cases: &mut Cases,
     (host, broker): Path,
     connections: &[&Connection],
+    listeners: &ListenerSecurity,
     min_count: u64,
 ) {
     let mut closed = Tally::default();
@@ -157,8 +161,12 @@ fn find_early_closes(
     // A broker that turns away the connection itself finds ApiVersions waiting.
     let is_telling = request.as_ref().is_some_and(|request| request.api != ApiKey::API_VERSIONS);
     let has_answered = closed_connections.iter().all(|connection| connection.progress == Progress::Greeted);
+    let may_lack_login =
+        closed_connections.iter().all(|connection| closed_for_lack_of_login(cx, connection, listeners).is_some());
     let case = cases.add_absence(Subject::path((host, broker)), &closed, watched, ClosedEarly { request });
-    case.situation("it is always the same request", is_telling).situation("the broker has answered", has_answered);
+    case.situation("it may lack a login", may_lack_login);
+    case.situation("it is always the same request", is_telling && !may_lack_login)
+        .situation("the broker has answered", has_answered);
 }
 
 fn common_fatal_request(connections: &[&Connection]) -> Option<FatalRequest> {

@@ -54,7 +54,7 @@ fn find_missing_logins(cx: &Context<'_>, cases: &mut Cases) {
 }
 
 /// The request at which the broker closed a connection, if the likely reason is that the client hadn't logged in.
-fn closed_for_lack_of_login(
+pub(super) fn closed_for_lack_of_login(
     cx: &Context<'_>,
     connection: &Connection,
     listeners: &ListenerSecurity,

@@ -77,6 +77,11 @@ impl Reason {
     pub(super) fn of(tls: &Handshake, transport: &Transport, end: Time) -> Option<Self> {
         let broker = transport.server.address;
         if let Some(alert) = tls.alert {
+            // A client also sends an alert if the broker closes without a word, because it has no TLS: see `not-kafka`.
+            let is_unanswered = tls.stage == Stage::ClientHello && !tls.is_incomplete;
+            if alert.is_from_client && is_unanswered && transport.server.sent.packets > 0 {
+                return None;
+            }
             return Some(if alert.is_from_client { Self::of_client(tls, broker) } else { Self::of_broker(tls, alert) });
         }
         // A client that ends its TLS session in order is a health check.
