@@ -94,7 +94,8 @@ class Comparison:
             self.rebalance(f"{subject} ({clock(true.start)}, until {clock(true.end)})", row, true)
             is_exact = not row.get("duration_ms_bound") or true.causes[0].name == TIMED_OUT
             if self.is_whole and true.reached:
-                self.explained[subject] = row["duration_ms"] is not None and is_exact and row["cause"] is not None
+                has_cause = row["cause"] is not None or true.causes[0].name is None
+                self.explained[subject] = row["duration_ms"] is not None and is_exact and has_cause
         if self.is_whole:
             missing = [true for true in unmatched.values() if true.reached]
             self.problems += [f"no row for {true.group} generation {true.generation}" for true in missing]

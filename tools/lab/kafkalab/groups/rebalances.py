@@ -25,7 +25,8 @@ CLASSIC_REASONS = {
 
 @dataclass
 class Cause:
-    name: str
+    # None if the logs name none.
+    name: str | None
     client: str | None
 
 
@@ -71,13 +72,15 @@ class Group:
     def of(self, *apis: str) -> list[Request]:
         return [request for request in self.requests if request.api in apis]
 
-    def begin(self, generation: int, cause: str, member: str | None, line: Line) -> Rebalance:
+    def begin(self, generation: int, cause: str | None, member: str | None, line: Line) -> Rebalance:
         """Returns a rebalance that ends at once, as it does if no member is left."""
         logged = line.time + MILLISECOND
         earlier = [request for request in self.of(*MEMBERSHIP) if request.sent < logged]
         own = [request for request in earlier if member is None or member in members_in(request)]
         pending = [request for request in earlier if request.answered > line.time]
-        causes = [Cause(cause, own[-1].client if member else None)]
+        # The coordinator logs no cause if a topic has changed, but the request log has that.
+        growth = self.growth.pop(0) if cause is None and self.growth and self.growth[0].sent < logged else None
+        causes = [Cause(TOPIC_CHANGED if growth else cause, own[-1].client if member else None)]
         if cause == TIMED_OUT:
             last = [request for request in own if request not in pending and request.succeeded()][-1]
             earliest = min(last.sent + self.session, line.time)
@@ -86,8 +89,8 @@ class Group:
             earliest = own[0].sent
         else:
             earliest = min((request.sent for request in own if request in pending), default=own[-1].sent)
-        if cause == TOPIC_CHANGED and self.growth and self.growth[0].sent < logged:
-            earliest = min(earliest, self.growth.pop(0).sent)
+        if growth:
+            earliest = min(earliest, growth.sent)
         for request in pending:
             if request.client != causes[0].client and (rival := self.change_in(request)):
                 causes.append(Cause(rival, request.client))
@@ -150,8 +153,9 @@ class ModernGroup(Group):
 
     def read(self) -> None:
         is_share = self.heartbeats[0].api == "SHARE_GROUP_HEARTBEAT"
-        # The line that names a cause precedes that of its epoch. A changed topic has none.
-        cause, member = TOPIC_CHANGED, None
+        # The line that names a cause precedes that of its epoch.
+        cause: str | None = None
+        member: str | None = None
         for line in self.lines:
             epoch = None
             if match := re.search(r"ember (\S+) (?:with instance id \S+ )?(joins|left|fenced from) the", line.text):
@@ -170,7 +174,7 @@ class ModernGroup(Group):
                 self.finish(self.identities[match[1]], int(match[2]), next((beat.logged for beat in later), math.inf))
             if epoch:
                 self.bump(self.begin(epoch, cause, member, line), member)
-                cause, member = TOPIC_CHANGED, None
+                cause, member = None, None
         for epoch, rebalance in self.rebalances.items():
             if self.waiting[epoch]:
                 rebalance.end = Range(rebalance.end.low, math.inf)
