@@ -43,7 +43,7 @@ fn failed_handshake_has_a_row() {
     let [row] = &rows(EXPIRED, &[])[..] else { panic!() };
     let expected = json!({
         "connection": 1, "client": "10.78.23.2:44082", "broker": "10.78.0.10:9095", "requests": null, "bytes": null,
-        "opened": "2026-12-25T21:29:00.613513Z", "start": "established", "syns": 1, "closed_by": "broker", "end": "FIN",
+        "opened": "2026-12-25T21:29:00.613513Z", "start": "established", "syns": 1, "closed_by": "client", "end": "FIN",
         "rtt_ms": 0.059, "client_rtt_ms": 0.017, "longest_idle_ms": 53.812, "client_bytes": 242, "broker_bytes": 1188,
         "retransmissions": 0, "tls_version": "1.2", "server_name": null, "tls_handshake": "ServerHello",
         "tls_alert_by": "client", "tls_alert": "certificate_expired", "certificate_expires": "2026-12-20T00:00:00Z",
@@ -82,11 +82,12 @@ fn stall_lasts_until_the_last_packet() {
 #[test]
 fn lists_tls_without_keys() {
     let rows = rows("captures/44-java-tls13-nokeys.pcap", &[]);
-    let expected = [(58298, "broker"), (58304, "client"), (58316, "client"), (58320, "client"), (58336, "client")];
-    assert_eq!(rows.len(), expected.len());
-    for (row, (port, closed_by)) in rows.iter().zip(expected) {
+    let ports = [58298, 58304, 58316, 58320, 58336];
+    assert_eq!(rows.len(), ports.len());
+    // On the first connection, the broker's FIN follows the client's close_notify, and comes before the client's FIN.
+    for (row, port) in rows.iter().zip(ports) {
         let client = format!("127.0.0.1:{port}");
-        assert_has(row, &json!({"client": client, "closed_by": closed_by, "tls_version": "1.3", "requests": null}));
+        assert_has(row, &json!({"client": client, "closed_by": "client", "tls_version": "1.3", "requests": null}));
     }
 }
 

@@ -346,4 +346,7 @@ fn transactions_whose_start_was_lost_are_marked() {
     for row in started {
         assert!(whole.iter().any(|other| other["time"] == row["time"]), "{row}");
     }
+    // The responses to two EndTxn requests are lost. The other transactions keep their outcomes.
+    let outcomes = |rows: &[Value]| Vec::from_iter([0, 1, 2, 3, 6].map(|epoch| rows[epoch]["outcome"].clone()));
+    assert_eq!(outcomes(&lossy), outcomes(&whole));
 }

@@ -61,7 +61,12 @@ pub(crate) fn check(path: &Path) {
         if !with_copies.is_empty() {
             known.extend(OF_MASKED_NUMBERS.map(str::to_owned));
         }
-        let new: Vec<String> = program.findings(&redacted).difference(&known).cloned().collect();
+        let left = program.findings(&redacted);
+        // If the bytes of a cause are withheld, its effect is a failure that no other finding covers.
+        if known.contains("malformed-request") && !left.contains("malformed-request") {
+            known.insert("disruption".to_owned());
+        }
+        let new: Vec<String> = left.difference(&known).cloned().collect();
         assert!(new.is_empty(), "{part:?} has the new findings {new:?}");
 
         let found = program.rows(&redacted);

@@ -27,6 +27,7 @@ mod produce;
 mod proofs;
 mod restarts;
 mod risks;
+mod roster;
 mod rounds;
 mod scenario;
 mod sessions;

@@ -170,7 +170,7 @@ impl<'p> Report<'p> for Analysis<'p> {
         if !self.models().names.has_given_inferences {
             self.follower.infer_topics();
         }
-        self.follower.unite_topics();
+        self.follower.conclude();
         Ok(())
     }
 }

@@ -1,10 +1,11 @@
 //! What the tables and sections of a description are made from: the scene, the user's choices, and some indexes.
 
 use foldhash::HashMap;
+use kafkascope_base::time::Time;
 use kafkascope_document::{Counted, Filtering, Scope, Section};
 use kafkascope_findings::{Finding, Thresholds, check_scene};
 use kafkascope_models::analysis::Analysis;
-use kafkascope_models::model::{Models, Subject};
+use kafkascope_models::model::{Concern, Models, Subject, Watched};
 use kafkascope_models::observation::{Client, EventType, Instance, Place, Symbol, Symbols};
 use kafkascope_models::scene::{Description, Flows, Progress, Reader, Scene, StoryEvent};
 use kafkascope_pipeline::Summary;
@@ -197,6 +198,14 @@ impl<'a> Facts<'a> {
         let mut losses = Losses::new(self.summary, &self.models.coverage);
         losses.of_messages.extend(self.description.limit().map(|what| format!("too many {what}")));
         losses
+    }
+
+    /// The proof that the capture has each record of a client, in whole messages.
+    pub(super) fn records_of(&self, client: Instance) -> Option<Watched> {
+        if !self.has_all_of(client) {
+            return None;
+        }
+        self.models.watched_after(Concern::Records(client), Time::MIN)
     }
 
     /// Whether the capture has the traffic of a client without gaps, and with its records.

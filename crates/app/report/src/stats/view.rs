@@ -50,7 +50,7 @@ impl StatsView {
             Self::Overview | Self::Table(StatsTable::Group) => Needs::LAG,
             Self::Table(StatsTable::Topic) => Needs { partitions: true, ..none },
             Self::Table(StatsTable::Partition) => Needs { batches: true, ..Needs::LAG },
-            Self::Table(StatsTable::Rebalance) => Needs { groups: true, ..none },
+            Self::Table(StatsTable::Rebalance) => Needs { groups: true, connections: true, ..none },
             Self::Table(StatsTable::Connection | StatsTable::Broker | StatsTable::Client) => {
                 Needs { connections: true, ..none }
             }

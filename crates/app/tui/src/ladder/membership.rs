@@ -24,7 +24,7 @@ pub(super) struct Membership {
 }
 
 pub(super) fn follower<'p>() -> Follower<'p> {
-    Follower::new(Needs { groups: true, ..Needs::default() })
+    Follower::new(Needs { groups: true, connections: true, ..Needs::default() })
 }
 
 impl Membership {
@@ -54,7 +54,7 @@ impl Membership {
                     return None;
                 }
                 // A rebalance can change until a later one is complete.
-                let latest = |group: &Symbol| follower.models.groups.last_rebalance(*group);
+                let latest = |group: &Symbol| follower.models.groups.last_draft(*group);
                 let may_change = |rebalance: &Rebalance| overlaps(rebalance) || !rebalance.is_complete;
                 if entry.index > last.index && !this.groups.iter().filter_map(latest).any(may_change) {
                     break;
@@ -71,6 +71,7 @@ impl Membership {
                 follower.merge(&mut part, &mut this);
             }
         }
+        follower.conclude();
         let models = &follower.models;
         this.generations = models
             .groups

@@ -133,7 +133,7 @@ fn a_reader_that_has_finished_has_no_lag() {
         let lag = scenario.analyze(|analysis| {
             let partitions = &analysis.models().partitions;
             let (place, cursor) = partitions.cursors.all().next().unwrap();
-            let (_, lag) = partitions.slowest_reader(place, &[cursor], Consumers::IncludingFormer).unwrap();
+            let (_, lag) = analysis.models().slowest_reader(place, &[cursor], Consumers::IncludingFormer).unwrap();
             lag.value
         });
         assert_eq!(lag, expected);

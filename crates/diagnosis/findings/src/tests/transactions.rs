@@ -27,7 +27,7 @@ fn duration(has_start: bool, seconds: u64, event: impl Fn(&mut Scenario)) -> Mea
     scenario.exchange(Link("report", 2, 1), ApiKey::METADATA, 9, &[], &[]);
     scenario.analyze(|analysis| {
         let longest = longest_transactions(Connectivity::new(analysis.models()).models).remove(0);
-        longest.open.duration(longest.has_start).map(Duration::seconds)
+        longest.open.duration(longest.start).map(Duration::seconds)
     })
 }
 

@@ -129,7 +129,7 @@ impl<'p> Report<'p> for Window<'p> {
             return self.current.finish();
         }
         // Under an inferred name, the findings that were reported by id would look new.
-        self.current.follower.unite_topics();
+        self.current.follower.conclude();
         Ok(())
     }
 }

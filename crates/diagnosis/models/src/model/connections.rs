@@ -12,6 +12,7 @@ mod missed;
 mod network;
 mod progress;
 mod trouble;
+mod usage;
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -32,6 +33,7 @@ pub(crate) use self::network::DnsQuery;
 pub use self::network::{IcmpError, LookupRun, Network};
 pub use self::progress::Progress;
 pub use self::trouble::{CutOffWait, LostRequest, RefusedLogin, Requests, SlowTransfer, Trouble};
+pub(crate) use self::usage::{Purposes, Usage};
 use crate::observation::{Observation, Symbol};
 
 const MAX_CONNECTIONS: usize = 1 << 16;
@@ -63,6 +65,11 @@ impl Connections {
 
     pub fn get(&self, number: u64) -> Option<&Connection> {
         self.all.get(*self.by_number.get(&number)?)
+    }
+
+    /// Whether a connection has Kafka messages, or goes to a server that is likely to be a broker.
+    pub(super) fn may_be_kafka(&self, connection: &Connection) -> bool {
+        connection.may_be_kafka() || self.speakers.get(&connection.broker).is_some()
     }
 
     /// Whether there were too many connections to keep all that may be to brokers.

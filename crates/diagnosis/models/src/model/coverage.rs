@@ -7,11 +7,17 @@
 //! it infers the times in which any connection may have lost packets (`holes` and `blackouts`). It answers questions
 //! about connections in `watched`, and about clients and hosts in `clients`.
 //!
+//! A figure about the state of a group, log or transaction rests on messages of several connections. `losses` keeps what each
+//! connection has lost, and `concerns` finds the figures that this can have changed. [`Models::watched`](super::Models::watched)
+//! answers for them, and an exact figure is built from that answer.
+//!
 //! It keeps 4,096 holes and as many blackouts. Beyond that, the oldest ones are joined, so that less counts as watched.
 
 mod blackouts;
 mod clients;
+mod concerns;
 mod holes;
+mod losses;
 mod selected;
 mod watched;
 
@@ -29,10 +35,13 @@ use kafkascope_traffic::stream::{Spans, Transport};
 use self::blackouts::Blackouts;
 pub use self::clients::Blind;
 pub(crate) use self::clients::{ClientIndex, Vantage};
+pub use self::concerns::Concern;
+use self::concerns::LossIndex;
 use self::holes::{Gap, Holes};
+use self::losses::Losses;
 pub use self::selected::Selected;
 pub use self::watched::{Moment, Recorded, Silence, Watched};
-use super::connections::Connections;
+use super::connections::{Connections, Purposes};
 use crate::observation::Observation;
 
 #[derive(Debug, Default)]
@@ -51,7 +60,9 @@ pub struct Coverage {
     holes: Holes,
     /// Acknowledgments show that whole packets are missing. Otherwise, gaps come from truncated packets.
     has_missed_packets: bool,
+    losses: Losses,
     clients: OnceLock<ClientIndex>,
+    concerns: OnceLock<LossIndex>,
     /// The number of requests that need a response.
     pub asked: u64,
     /// The number of responses whose request is known.
@@ -117,8 +128,14 @@ impl Coverage {
         self.last_packet
     }
 
+    /// Drops what was derived from the other models, because these are about to change.
+    pub(crate) fn invalidate_indexes(&mut self) {
+        self.clients.take();
+        self.concerns.take();
+    }
+
     pub(crate) fn use_spans(&mut self, spans: Arc<Spans>) {
-        self.invalidate_clients();
+        self.invalidate_indexes();
         self.spans = spans;
     }
 
@@ -138,7 +155,7 @@ impl Coverage {
     }
 
     pub(super) fn transport(&mut self, transport: &Transport) {
-        self.invalidate_clients();
+        self.invalidate_indexes();
         self.last_packet = self.last_packet.max(Some(transport.last));
         self.has_missed_packets |= transport.total(|sent| sent.not_captured) > 0;
     }
@@ -172,8 +189,9 @@ impl Coverage {
                 self.miss(response.connection, Side::Request, response.index, Missed::WholeMessages);
             }
             // A slice leaves out messages without a gap in the stream.
-            (Some(request), _, Outcome::Unanswered(Unanswered::NotCaptured | Unanswered::Skipped, _)) => {
+            (Some(request), _, Outcome::Unanswered(Unanswered::NotCaptured | Unanswered::Skipped, noticed)) => {
                 self.miss(request.connection, Side::Response, request.index + 1, Missed::WholeMessages);
+                self.losses.add(request.connection, Purposes::of(request), (request.time, noticed));
             }
             _ => {}
         }
@@ -193,6 +211,25 @@ impl Coverage {
         self.holes.add(Gap { connection: message.connection, start: connection.last, end: message.time, is_long });
     }
 
+    /// Notes the requests that are missing before a message, and the part of it that is. Lost responses show in exchanges.
+    #[cold]
+    fn add_losses(&mut self, message: &Observation<'_>, connections: &Connections) {
+        let lacks_request = !message.is_request() && message.answers.is_none() && !message.is_at_edge;
+        if lacks_request || message.is_request() && message.follows_gap {
+            let previous = connections.get(message.connection).and_then(|known| known.last_of(Side::Request));
+            self.losses.add(message.connection, None, (previous.unwrap_or(Time::MIN), message.time));
+        }
+        if !message.framing.is_whole && !message.is_at_edge && !message.is_unfinished {
+            // The effect of a request begins before its response.
+            let latency = message.answers.map_or(0, |answered| answered.latency);
+            self.losses.add(
+                message.connection,
+                Purposes::of(message),
+                (message.time.after(latency.saturating_neg()), message.time),
+            );
+        }
+    }
+
     /// Adds a message that `connections` doesn't have yet.
     pub(super) fn message(&mut self, message: &Observation<'_>, connections: &Connections) {
         self.blackouts.pause(self.last_message.unwrap_or(message.time), message.time);
@@ -202,6 +239,10 @@ impl Coverage {
             self.add_gap(message, connections);
         } else if message.is_incomplete && !message.is_at_edge || message.framing.is_placeholder {
             self.miss(message.connection, message.side, message.index, Missed::PartOfMessage);
+        }
+        let lacks_request = !message.is_request() && message.answers.is_none();
+        if message.follows_gap || lacks_request || !message.framing.is_whole {
+            self.add_losses(message, connections);
         }
         self.lacks_records |= message.lacks_records;
         self.asked += u64::from(message.is_request() && message.expects_response());

@@ -66,7 +66,7 @@ impl<'p> Follower<'p> {
 
     /// Adds the next observations, and empties `part`.
     pub fn merge(&mut self, part: &mut Observations<'p>, listener: &mut impl Listener<'p>) {
-        self.models.coverage.invalidate_clients();
+        self.models.coverage.invalidate_indexes();
         // Names are added in the order of their messages, so that their symbols don't depend on where parts end.
         let mut symbols = Vec::with_capacity(part.names.count());
         for (earlier_names, topics) in part.topics.drain(..) {
@@ -126,16 +126,17 @@ impl<'p> Follower<'p> {
         self.models.names.infer(&inferences);
     }
 
-    /// Adds what was counted under the id of a topic before its name was known to the rest of that topic, and then
-    /// finds out which lags are exact.
-    pub(crate) fn unite_topics(&mut self) {
-        self.models.coverage.invalidate_clients();
+    /// Adds what was counted under the id of a topic before its name was known to the rest of that topic, and then finds out
+    /// which figures are exact. Rebalances and lags are as of the last call.
+    pub fn conclude(&mut self) {
+        self.models.coverage.invalidate_indexes();
         let successors = self.models.names.successors();
         if !successors.is_empty() {
             let united = |topic| successors.get(&topic).copied().unwrap_or(topic);
             self.models.partitions.unite(united);
             self.models.nodes.unite(united);
         }
+        self.models.assess_rebalances();
         self.models.assess_lags();
     }
 

@@ -4,7 +4,8 @@
 //! current state of a [`Group`] and of a [`Member`], and `history` records what has changed: in a [`GroupHistory`] for
 //! each group, and a [`MemberHistory`] for each client in it. The history is only kept for findings and lags.
 //!
-//! `generations` follows the coordinator's side of the same messages, and finds the rebalances. The model keeps
+//! `generations` follows the coordinator's side of the same messages. It finds the rebalances, and its roster decides who is
+//! a member: see [`Membership`]. The model keeps
 //! 65,536 each of groups, members, rebalances and events of members (4,096 for one client), and the histories of 16,384
 //! groups. It reports when there were more.
 
@@ -17,13 +18,13 @@ mod group_history;
 mod history;
 mod member_history;
 mod members;
-mod memberships;
+mod membership;
 mod owners;
 mod protocol;
 mod rebalance;
 mod rejected_commits;
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 use kafkascope_base::bounded::Table;
 use kafkascope_base::measured::Measured;
 use kafkascope_base::time::Time;
@@ -31,7 +32,7 @@ use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_traffic::conversation::ConnectionEvent;
 
 pub use self::admissions::Admission;
-use self::admissions::Admissions;
+use self::admissions::RefusedJoins;
 pub use self::assignments::{Assignments, ForeignTopic};
 use self::coordination::{LastFetch, Step};
 use self::generations::TopicSizes;
@@ -44,15 +45,17 @@ pub use self::member_history::{
 };
 pub use self::members::Member;
 use self::members::Members;
-pub use self::memberships::{MemberJoin, MemberLeave, Membership};
+pub use self::membership::{MemberJoin, MemberLeave, MemberState, Membership};
 pub use self::owners::{Owners, Tenure};
+pub(in crate::model) use self::protocol::is_about_membership;
 pub use self::protocol::{GroupProtocol, is_heartbeat};
 pub use self::rebalance::{Cause, Durations, Rebalance};
 pub(crate) use self::rejected_commits::REBALANCE_ERRORS;
 pub use self::rejected_commits::RejectedCommits;
-use super::coverage::Coverage;
+use super::Models;
+use super::coverage::{Concern, Coverage};
 use super::partitions::DELETE_GROUPS;
-use crate::observation::{Field, Instance, Needs, Observation, Place, Row, Symbol, Symbols};
+use crate::observation::{Field, Instance, Needs, Observation, Row, Symbol, Symbols};
 
 const MAX_MEMBER_IDS: usize = 1 << 18;
 /// Maximum number of members, partitions and triggers in the generations of all groups together.
@@ -62,9 +65,11 @@ const MAX_GENERATION_ENTRIES: usize = 1 << 20;
 pub struct Groups {
     by_name: Table<Symbol, Group>,
     members: Members,
+    /// The rebalances as their messages show them, and what holds of them despite the losses of the capture.
+    drafts: Vec<Rebalance>,
     rebalances: Vec<Rebalance>,
     history: History,
-    admissions: Admissions,
+    refused_joins: RefusedJoins,
     /// The pairs of group and member id that [`Group::members`] has counted.
     counted_ids: Table<(Symbol, Symbol), (), MAX_MEMBER_IDS>,
     generation_entries: usize,
@@ -132,9 +137,14 @@ impl Groups {
         self.rebalance(self.get(group)?.generations.last_rebalance()?)
     }
 
+    /// The last rebalance of a group while messages are still added. It doesn't allow for losses, so it gives no exact figure.
+    pub fn last_draft(&self, group: Symbol) -> Option<&Rebalance> {
+        self.drafts.get(self.get(group)?.generations.last_rebalance()?).filter(|rebalance| !rebalance.is_doubtful)
+    }
+
     /// How often a group rebalanced in the time of the capture. `None` if no member would have shown it.
     pub fn rebalance_count(&self, group: &Group) -> Option<Measured<u64>> {
-        group.generations.rebalances(self.end)
+        group.generations.rebalances(self.end, group.watched)
     }
 
     /// How long the rebalances of each group took.
@@ -160,7 +170,10 @@ impl Groups {
 
     /// Whether a client was ever a member of a group.
     pub fn admission(&self, group: Symbol, client: Instance) -> Admission {
-        self.admissions.get(group, client)
+        if self.get(group).is_some_and(|known| known.roster().has_had(client)) {
+            return Admission::Member;
+        }
+        if self.refused_joins.contains(group, client) { Admission::Refused } else { Admission::Unknown }
     }
 
     /// The history of each group with captured members, by the group's name.
@@ -195,11 +208,11 @@ impl Groups {
 
     /// How each member id began and ended.
     pub fn memberships(&self) -> impl Iterator<Item = &Membership> {
-        self.history.memberships.all()
+        self.all().flat_map(|(_, group)| group.roster().memberships())
     }
 
     pub(super) fn membership(&self, group: Symbol, id: Symbol) -> Option<&Membership> {
-        self.history.memberships.get(group, id)
+        self.get(group)?.roster().membership(id)
     }
 
     /// Each `group.instance.id` that was in use.
@@ -212,22 +225,11 @@ impl Groups {
         &self.history.owners
     }
 
-    /// Each partition with the member id that had it last in a group, unless a later assignment took it away.
-    ///
-    /// The partitions of members that got them before the capture are only known with [`Needs::details`].
-    pub fn last_owners(&self, names: &Symbols) -> impl Iterator<Item = (&Membership, Place)> {
-        self.owners().latest(names).filter_map(|(place, tenure)| {
-            let membership = self.history.memberships.get(tenure.group, tenure.member?)?;
-            let is_in_last_assignment = membership.assigned.is_none_or(|message| message == tenure.confirmed);
-            is_in_last_assignment.then_some((membership, place))
-        })
-    }
-
     pub(super) fn limits(&self) -> [(bool, &'static str); 2] {
         let has_overflowed = self.has_overflowed
             || self.by_name.has_overflowed()
             || self.counted_ids.has_overflowed()
-            || self.admissions.has_overflowed()
+            || self.refused_joins.has_overflowed()
             || self.history.has_overflowed();
         [(has_overflowed, "groups, members or rebalances"), (self.owners().has_overflowed(), "assignments")]
     }
@@ -265,10 +267,15 @@ impl Groups {
         }
         let Some(name) = request.top().name(Field::Group) else { return };
         self.count_generation_and_ids(name, request);
-        if needs.findings {
-            self.admissions.request(name, request);
+        if !protocol::shows_intent(request) {
+            return;
         }
         let size_before = self.size_of_generations(name);
+        if request.key == Some(ApiKey::OFFSET_COMMIT)
+            && let Some(group) = self.by_name.find(&name)
+        {
+            group.generations.roster_mut().note_client(request);
+        }
         if request.key == Some(ApiKey::LEAVE_GROUP) {
             // Since version 3, one request can remove several members.
             for (row, id) in request.rows_with(Field::Member) {
@@ -292,17 +299,30 @@ impl Groups {
         let Some(name) = request.top().name(Field::Group) else { return GroupNews::default() };
         let size_before = self.size_of_generations(name);
         let news = self.follow_response(name, request, response, needs).unwrap_or_default();
+        self.locate_member(name, request, response, needs);
         self.limit_generations(name, size_before);
         if needs.findings {
-            self.admissions.response(name, request, response);
+            self.refused_joins.response(name, request, response);
         }
         if needs.has_owners() {
             self.history.record_response(name, request, response);
         }
-        if needs.details {
-            self.history.record_accepted_commit(name, request, response);
-        }
         news
+    }
+
+    /// Tells the roster where the sender of a request is, and what it has committed.
+    fn locate_member(&mut self, name: Symbol, request: &Observation<'_>, response: &Observation<'_>, needs: Needs) {
+        let Some(id) = request.top().name(Field::Member) else { return };
+        let Some(roster) = self.by_name.find(&name).map(|group| group.generations.roster_mut()) else { return };
+        // TxnOffsetCommit has the member id of a consumer, but comes from a producer.
+        if protocol::is_for_coordinator(request.key) && request.key != Some(ApiKey::TXN_OFFSET_COMMIT) {
+            roster.locate(name, request, response);
+        }
+        let is_accepted_commit = protocol::is_commit(request.key) && response.is_decoded && response.error().is_none();
+        // A commit also shows the partitions of a member that was assigned them before the capture.
+        if needs.details && is_accepted_commit && roster.count_commit(name, id, request).assignment.is_none() {
+            self.history.record_committed(name, id, request);
+        }
     }
 
     fn count_generation_and_ids(&mut self, name: Symbol, request: &Observation<'_>) {
@@ -329,7 +349,7 @@ impl Groups {
     ) -> Option<Step<'s, 'p>> {
         let group = self.by_name.entry(name)?;
         let member = if protocol::is_about_membership(request.key) {
-            let member = self.members.identify(name, group.generation(), row, request);
+            let member = self.members.identify(name, group, row, request);
             self.has_overflowed |= member.is_none();
             member?
         } else if request.key == Some(ApiKey::OFFSET_COMMIT) {
@@ -344,7 +364,7 @@ impl Groups {
             request,
             message,
             history,
-            rebalances: &mut self.rebalances,
+            rebalances: &mut self.drafts,
             topic_sizes: &self.topic_sizes,
             capture_start: self.start.unwrap_or(request.time),
         })
@@ -357,11 +377,11 @@ impl Groups {
         response: &Observation<'p>,
         needs: Needs,
     ) -> Option<GroupNews> {
-        // A member has left as soon as it says so, because it may not wait for the response.
+        if !protocol::shows_intent(request) {
+            return None;
+        }
         if request.key == Some(ApiKey::LEAVE_GROUP) {
-            if response.error().is_some() {
-                self.by_name.find(&name)?.generations.refuse(request);
-            }
+            self.settle_leaves(name, request, response, needs);
             return None;
         }
         let mut step = self.step(name, request.top(), request, response, needs)?;
@@ -378,6 +398,23 @@ impl Groups {
         Some(GroupNews { rebalance: position.map(|position| NewRebalance { group: name, position }), assigned })
     }
 
+    /// Applies the response to LeaveGroup, which has an error for the whole request, or one for each member.
+    fn settle_leaves<'p>(&mut self, name: Symbol, request: &Observation<'p>, response: &Observation<'p>, needs: Needs) {
+        let errors: HashMap<Option<Symbol>, i64> =
+            response.rows_with(Field::Error).map(|(row, error)| (row.name(Field::Member), error.int())).collect();
+        if !errors.is_empty()
+            && let Some(group) = self.by_name.find(&name)
+        {
+            group.generations.refuse(request);
+        }
+        for (row, id) in request.rows_with(Field::Member) {
+            let error = errors.get(&id.name()).or(errors.get(&None)).copied();
+            if let Some(mut step) = self.step(name, row, request, response, needs) {
+                step.settle_leave(id.name(), error);
+            }
+        }
+    }
+
     fn size_of_generations(&self, name: Symbol) -> usize {
         self.by_name.get(&name).map_or(0, |group| group.generations.size())
     }
@@ -388,8 +425,30 @@ impl Groups {
         let of_others = self.generation_entries - size_before;
         if of_others + group.generations.size() > MAX_GENERATION_ENTRIES {
             group.generations.forget_members();
-            self.has_overflowed = true;
         }
+        self.has_overflowed |= group.roster().has_forgotten();
         self.generation_entries = of_others + group.generations.size();
+    }
+}
+
+impl Models {
+    /// Finds out what holds of the rebalances despite the losses of the capture. It has to be repeated after further messages.
+    pub(super) fn assess_rebalances(&mut self) {
+        let rebalances: Vec<Rebalance> = self.groups.drafts.iter().map(|draft| draft.as_far_as_watched(self)).collect();
+        let blurred: HashSet<Symbol> = rebalances
+            .iter()
+            .filter(|rebalance| rebalance.watched.is_none())
+            .map(|rebalance| rebalance.group)
+            .collect();
+        let watched = |(name, group): (&Symbol, &Group)| {
+            let [before, after] =
+                group.generations.unnumbered_periods().map(|own| self.watched(Concern::Group(*name), own));
+            if blurred.contains(name) { None } else { before.and(after) }
+        };
+        let proofs: Vec<_> = self.groups.all().map(watched).collect();
+        for ((_, group), watched) in self.groups.by_name.rows_mut().zip(proofs) {
+            group.watched = watched;
+        }
+        self.groups.rebalances = rebalances;
     }
 }

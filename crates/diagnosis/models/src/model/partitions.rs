@@ -76,7 +76,7 @@ use crate::observation::{Batch, Field, Instance, Needs, Observation, Place, Row,
 /// `acks=all` in a Produce request.
 const ACKS_ALL: i64 = -1;
 pub(super) const DELETE_GROUPS: ApiKey = ApiKey(42);
-const OFFSET_DELETE: ApiKey = ApiKey(47);
+pub(super) const OFFSET_DELETE: ApiKey = ApiKey(47);
 
 #[derive(Debug, Default)]
 pub struct Partitions {
@@ -305,7 +305,7 @@ impl Partitions {
             let Some(partition) = self.partitions.entry(place) else { continue };
             let end = Offset::new(base.get().saturating_add_unsigned(carried.all.records));
             partition.note_server(response, true);
-            partition.acknowledge(response, end, is_replicated);
+            partition.acknowledge(response, base..end, is_replicated);
             if needs.findings {
                 partition.track_initial_end(request.time, base);
                 partition.track_end(response.time);
@@ -361,7 +361,8 @@ impl Partitions {
             if let Some(stable) = valid_offset(row, Field::LastStableOffset) {
                 partition.report_stable_offset(stable, response);
             }
-            if needs.findings {
+            // A response that is cut before the high watermark doesn't show the end.
+            if needs.findings && partition.reported.message == response.index {
                 partition.track_end(response.time);
                 partition.note_markers(row.batches());
             }

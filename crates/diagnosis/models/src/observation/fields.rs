@@ -252,6 +252,7 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("LeaveGroupRequest", "members.memberId", Field::Member),
     ("LeaveGroupRequest", "members.groupInstanceId", Field::Instance),
     ("LeaveGroupRequest", "members.reason", Field::Reason),
+    ("LeaveGroupResponse", "members.memberId", Field::Member),
     ("request", "instanceId", Field::Instance),
     ("request", "rebalanceTimeoutMs", Field::RebalanceTimeout),
     ("InitProducerIdRequest", "transactionTimeoutMs", Field::TransactionTimeout),
@@ -374,7 +375,7 @@ impl Needs {
             Field::SoftwareName | Field::SoftwareVersion | Field::Acks => true,
             Field::Host | Field::Port | Field::NodeId => self.connections || self.leaders,
             Field::Topics => self.leaders || self.groups,
-            Field::AssignedTopic | Field::AssignedPartition | Field::Subscribed => self.groups,
+            Field::AssignedTopic | Field::AssignedPartition | Field::Subscribed | Field::Status => self.groups,
             Field::AbortedProducer | Field::AbortedFrom => self.batches,
             Field::Forgotten => self.has_owners(),
             Field::ApiKey
@@ -393,7 +394,6 @@ impl Needs {
             | Field::NamedTopic
             | Field::Rack
             | Field::SessionId
-            | Field::Status
             | Field::StatusDetail
             | Field::PartitionMaxBytes => false,
             _ => self.groups || self.partitions,

@@ -29,6 +29,7 @@ pub use self::outflow::{Outflow, commit_rate};
 use self::periods::{hull, per_second};
 pub use self::progress::{Progress, Stage, Stall};
 pub use self::trend::Trend;
+use crate::model::{Concern, Models};
 use crate::observation::{Instance, Symbol};
 use crate::scene::{Connectivity, Count, Description, Ordered, Profile, Records};
 
@@ -42,6 +43,7 @@ pub struct Flows<'a> {
     pulses: HashMap<Instance, motion::Pulse>,
     /// The consumers that may have fetched more from their partitions than the capture has.
     partly_seen: HashSet<Instance>,
+    models: &'a Models,
 }
 
 impl<'a> Flows<'a> {
@@ -56,6 +58,7 @@ impl<'a> Flows<'a> {
             idle_members: idle::members(&topics, description),
             pulses: motion::of_clients(&topics, description, connectivity, end),
             partly_seen: partly_seen(&topics),
+            models: description.models,
             topics,
         }
     }
@@ -78,7 +81,8 @@ impl<'a> Flows<'a> {
     /// The records that a consumer has fetched from the partitions that it is known to read, each once.
     pub fn fetched_by(&self, client: &Profile<'_>) -> Option<Count<Records>> {
         client.consumer.as_ref()?;
-        Count::new(client.records_fetched(), !self.partly_seen.contains(&client.instance))
+        let watched = self.models.watched_after(Concern::Records(client.instance), Time::MIN);
+        Count::new(client.records_fetched(), if self.partly_seen.contains(&client.instance) { None } else { watched })
     }
 
     pub fn readers(&self) -> impl Iterator<Item = (&Flow<'a>, &Outflow<'a>)> {

@@ -3,9 +3,10 @@
 use std::cmp::Reverse;
 
 use kafkascope_base::duration::Duration;
+use kafkascope_base::time::Time;
 use kafkascope_base::units::amount;
 use kafkascope_document::Section;
-use kafkascope_models::model::{Admission, Lane, Subject, short_commits};
+use kafkascope_models::model::{Admission, Concern, Lane, Subject, short_commits};
 use kafkascope_models::observation::{Place, Symbol};
 use kafkascope_models::scene::{Count, Profile, Progress, Records, Role, Stage};
 use kafkascope_protocol::protocol::ApiKey;
@@ -77,17 +78,20 @@ fn add_writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, sect
     if producer.places.is_empty() {
         let topics = looked_up(facts, client);
         let lookups = if topics.is_empty() { topics } else { format!(", looked up {topics}") };
+        if has_lost_records(facts, client) {
+            return section.add("writes", format!("unknown, because messages are missing or incomplete{lookups}"));
+        }
         return section.add("writes", format!("no records in {}{lookups}", facts.filtering().extent()));
     }
     let accounts = producer.places.iter().filter_map(|place| facts.description.partitions.get(place));
     let sent = Sent::of(accounts.flat_map(|account| account.writes_of(client.instance)));
     let uncounted = uncounted_writes(client, &sent);
-    let is_exact = facts.has_all_of(client.instance) && uncounted.is_none();
-    let records = Count::<Records>::new(sent.fates.total(), is_exact);
+    let watched = if uncounted.is_none() { facts.records_of(client.instance) } else { None };
+    let records = Count::<Records>::new(sent.fates.total(), watched);
     let records = records.map_or_else(|| NOT_CAPTURED.to_owned(), |count| count.to_string());
-    let are_all = !facts.models.coverage.is_partly_seen(client.instance.host);
+    let are_all = shows_all_partitions(facts, client);
     let volume = format!("{}: {records}{}", topics(facts, client, &producer.places, are_all), period(facts, producer));
-    if sent.is_plain() && is_exact {
+    if sent.is_plain() && watched.is_some() {
         section.add("writes", volume + ", all acknowledged");
     } else if sent.fates.total() == 0 {
         section.add("writes", volume);
@@ -101,6 +105,14 @@ fn add_writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, sect
     if !facts.is_brief() {
         section.add_all("batches", batching(&producer.pace.data, "request"));
     }
+}
+
+fn has_lost_records(facts: &Facts<'_>, client: &Profile<'_>) -> bool {
+    facts.models.watched_after(Concern::Records(client.instance), Time::MIN).is_none()
+}
+
+fn shows_all_partitions(facts: &Facts<'_>, client: &Profile<'_>) -> bool {
+    !facts.models.coverage.is_partly_seen(client.instance.host) && !has_lost_records(facts, client)
 }
 
 /// Names the failed Produce requests that the counts of records don't show, because their batches couldn't be read.
@@ -178,10 +190,12 @@ fn what_it_reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, p
     let began_earlier = client.connections.iter().any(|connection| !connection.has_start());
     let partitions = if !places.is_empty() {
         // A fetch session leaves out idle partitions, and other brokers may serve more.
-        let has_all_fetches = !began_earlier && !facts.models.coverage.is_partly_seen(client.instance.host);
+        let has_all_fetches = !began_earlier && shows_all_partitions(facts, client);
         topics(facts, client, places, has_all_fetches || client.activity.last_assignment.is_some())
     } else if began_earlier && client.activity.has_called(ApiKey::FETCH) {
         "unknown partitions, because its fetch session began before the capture".to_owned()
+    } else if has_lost_records(facts, client) {
+        "unknown partitions, because messages are missing or incomplete".to_owned()
     } else {
         format!("no partition in {}", facts.filtering().extent())
     };

@@ -2,7 +2,7 @@
 
 use kafkascope_base::units::amount;
 use kafkascope_document::Section;
-use kafkascope_models::model::{Admission, Group, Subject};
+use kafkascope_models::model::{Admission, Group, MemberState, Subject};
 use kafkascope_models::observation::{Instance, Symbol};
 
 use super::events;
@@ -19,8 +19,37 @@ const MAX_MEMBERS: usize = 8;
 struct Activity<'a> {
     clients: Vec<Instance>,
     topics: Ordered<Symbol, Reading<'a>>,
-    /// For each client with a captured member id, whether one of its ids is still in the group at the end.
-    has_stayed: Ordered<Instance, bool>,
+    /// For each client with a captured member id, the least final state of its ids.
+    standings: Ordered<Instance, Standing>,
+}
+
+/// Whether a client is still in a group at the end.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Standing {
+    Active,
+    Unknown,
+    Disconnected,
+    Former,
+}
+
+impl Standing {
+    fn of(state: Option<MemberState>) -> Self {
+        match state {
+            Some(MemberState::Active) => Self::Active,
+            None => Self::Unknown,
+            Some(MemberState::Disconnected(_)) => Self::Disconnected,
+            Some(MemberState::Left(_) | MemberState::Removed(_)) => Self::Former,
+        }
+    }
+
+    fn mark(self) -> &'static str {
+        match self {
+            Self::Active => "",
+            Self::Unknown => " (perhaps former)",
+            Self::Disconnected => " (disconnected)",
+            Self::Former => " (former)",
+        }
+    }
 }
 
 pub(in crate::describe) fn sections(facts: &Facts<'_>, is_wanted: impl Fn(Subject) -> bool) -> Vec<Section> {
@@ -56,8 +85,9 @@ fn activities<'a>(facts: &Facts<'a>) -> Ordered<Symbol, Activity<'a>> {
     }
     for membership in facts.models.groups.memberships() {
         let Some(activity) = groups.get_mut(&membership.group) else { continue };
-        let has_stayed = activity.has_stayed.entry(membership.instance).or_default();
-        *has_stayed |= membership.left.is_none() && membership.removed.is_none();
+        let own = Standing::of(facts.models.member_state(membership));
+        let standing = activity.standings.entry(membership.instance).or_insert(own);
+        *standing = own.min(*standing);
     }
     groups
 }
@@ -66,7 +96,7 @@ fn section(facts: &Facts<'_>, name: Symbol, activity: &Activity<'_>) -> Section 
     let names = facts.names;
     let subject = Subject::ALL.group(name);
     let client_text = |client: &Instance| {
-        let mark = if activity.has_stayed.get(client) == Some(&false) { " (former)" } else { "" };
+        let mark = activity.standings.get(client).map_or("", |standing| standing.mark());
         format!("{} at {}{mark}", names.client(client.client()), client.host)
     };
     let clients_with = |admission| {

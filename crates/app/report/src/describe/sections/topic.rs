@@ -144,8 +144,7 @@ fn replicas(facts: &Facts<'_>, place: Place) -> Option<String> {
 }
 
 fn progress(facts: &Facts<'_>, place: Place, reader: &Reader<'_>) -> String {
-    let is_exact = reader.gap.is_none();
-    let fetched = reader.fetched.and_then(|records| Count::<Records>::new(records, is_exact));
+    let fetched = reader.fetched.and_then(|records| Count::<Records>::new(records, reader.watched));
     let lags = facts.progress(place, reader).map(|progress| lag::clauses(&[progress]).join(", "));
     joined([
         fetched.map(|records| format!("fetched {records}")),

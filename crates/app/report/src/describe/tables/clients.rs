@@ -152,8 +152,8 @@ impl<'a> ClientRow<'a> {
         if sent.total() == sent.get(Fate::Unrequested) {
             return None;
         }
-        let is_exact = sent.get(Fate::Unknown) == 0 && facts.has_all_of(self.client.instance);
-        Count::new(sent.get(Fate::Acknowledged), is_exact)
+        let watched = if sent.get(Fate::Unknown) == 0 { facts.records_of(self.client.instance) } else { None };
+        Count::new(sent.get(Fate::Acknowledged), watched)
     }
 
     fn fetched(&self, facts: &Facts<'_>) -> Option<Count<Records>> {

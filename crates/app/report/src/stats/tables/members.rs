@@ -3,13 +3,14 @@
 use foldhash::HashMap;
 use kafkascope_base::measured::Measured;
 use kafkascope_document::{Cell, Columns, Counted, Table};
-use kafkascope_models::model::{Membership, Models, sum_of_lags};
+use kafkascope_models::model::{MemberState, Membership, Models, sum_of_lags};
 use kafkascope_models::observation::Place;
 
 use crate::stats::source::Source;
 
 struct MemberRow<'a> {
     member: &'a Membership,
+    has_assignment: bool,
     /// The partitions that the member had last. `None` if neither an assignment nor a commit shows them.
     partitions: Option<Vec<Place>>,
     /// The lag in each of these partitions, unless the group has no offset there.
@@ -21,7 +22,7 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     columns.add("group", "Group", |row| source.name(row.member.group)).counts(Counted::Name);
     columns.add("client_id", "Client", |row| Some(source.name(row.member.instance.id?))).priority(1);
     columns.add("host", "Host", |row| row.member.instance.host.to_string());
-    columns.add("state", "State", |row| state(source.models, row.member)).priority(3);
+    columns.add("state", "State", |row| source.models.member_state(row.member).map(MemberState::name)).priority(3);
     columns.add("partitions", "Partitions", |row| Some(source.partitions(row.partitions.as_ref()?))).priority(2);
     columns.add("commits", "Commits", |row| row.member.commits).priority(1);
     columns.add_measured("lag", "Lag", |row| sum_of_lags(row.lags.iter().copied()));
@@ -33,7 +34,7 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
 
 fn rows(models: &Models) -> Vec<MemberRow<'_>> {
     let mut owned = HashMap::<_, Vec<Place>>::default();
-    for (owner, place @ (topic, _)) in models.groups.last_owners(&models.names) {
+    for (owner, place @ (topic, _)) in models.last_owners() {
         if models.is_gone(topic) {
             continue;
         }
@@ -45,27 +46,16 @@ fn rows(models: &Models) -> Vec<MemberRow<'_>> {
     let mut rows = Vec::new();
     for member in members {
         let mut partitions = owned.remove(&(member.group, member.member));
-        if member.assigned.is_some() {
+        let has_assignment = models.assignment(member).is_some();
+        if has_assignment {
             partitions.get_or_insert_default();
         }
         let has_offset = |place: &&Place| !models.partitions.commits.has_none(member.group, **place);
         let with_offsets = partitions.iter().flatten().filter(has_offset);
         let lags = with_offsets.map(|place| models.partitions.lag(member.group, *place)).collect();
-        rows.push(MemberRow { member, partitions, lags });
+        rows.push(MemberRow { member, has_assignment, partitions, lags });
     }
     rows
-}
-
-fn state(models: &Models, member: &Membership) -> &'static str {
-    if member.left.is_some() {
-        "left"
-    } else if member.removed.is_some() {
-        "removed"
-    } else if member.abandoned(&models.connections).is_some() {
-        "disconnected"
-    } else {
-        "active"
-    }
 }
 
 impl MemberRow<'_> {
@@ -74,7 +64,7 @@ impl MemberRow<'_> {
     }
 
     fn source_of_partitions(&self) -> Option<&'static str> {
-        if self.member.assigned.is_some() {
+        if self.has_assignment {
             return Some("assignment");
         }
         self.partitions.is_some().then_some("commits")

@@ -153,7 +153,7 @@ fn largest_group_lags(models: &Models) -> HashMap<Place, LargestLag> {
 }
 
 fn largest_fetch_lag(models: &Models, place: Place, cursors: &[&Cursor], among: Consumers) -> Option<LargestLag> {
-    let (cursor, offsets) = models.partitions.slowest_reader(place, cursors, among)?;
+    let (cursor, offsets) = models.slowest_reader(place, cursors, among)?;
     Some(LargestLag { offsets, group: None, client_id: cursor.instance.id })
 }
 

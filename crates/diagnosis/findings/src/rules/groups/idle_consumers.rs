@@ -1,8 +1,8 @@
 //! `idle-consumers`: members of a group get no partitions.
 //!
-//! A consumer had an empty assignment for at least `seconds`. If the capture has no such assignment for a group, a
-//! member counts that has no known partitions, never fetched, and only sent heartbeats for twice as long, while the
-//! commits of another member moved on.
+//! A consumer had an empty assignment for at least `seconds`, and didn't just wait for a handover. If the capture has no
+//! such assignment for a group, a member counts that has no known partitions, never fetched, and only sent heartbeats for
+//! twice as long, while the commits of another member moved on.
 
 use kafkascope_models::model::GroupProtocol;
 use kafkascope_models::observation::Symbol;
@@ -77,7 +77,7 @@ fn unassigned_by_group(cx: &Context<'_>, min_idle: Duration) -> Ordered<Symbol, 
     members.sort_by_cached_key(|(_, assignments)| assignments.empty().first());
     let mut groups = Ordered::<Symbol, Unassigned>::default();
     for (member, assignments) in members {
-        let idle = assignments.longest_idle();
+        let idle = assignments.longest_idle(cx.assignor(member.group).starts_with(b"cooperative"));
         if idle.is_positive() && idle >= min_idle {
             let group = groups.entry(member.group).or_default();
             group.assignments.append(assignments.empty());

@@ -4,7 +4,7 @@
 //! member that was captured rejoining or leaving late. Failing that, a member is suspected that had closed its
 //! connection without leaving. If there is none either, nobody is blamed: the coordinator itself may have been slow.
 
-use kafkascope_models::model::JoinWait;
+use kafkascope_models::model::{JoinWait, MemberState};
 use kafkascope_models::observation::Symbol;
 
 use crate::prelude::*;
@@ -54,7 +54,7 @@ fn is_within_session_timeout(cx: &Context<'_>, joins: &Tally, wait: &JoinWait) -
 fn disconnects_by_group(cx: &Context<'_>) -> HashMap<Symbol, Vec<Disconnect>> {
     let mut groups = HashMap::<Symbol, Vec<Disconnect>>::default();
     for membership in cx.groups.memberships() {
-        if let Some(close) = membership.abandoned(&cx.connections) {
+        if let Some(MemberState::Disconnected(close)) = cx.member_state(membership) {
             let disconnect = Disconnect { client: membership.instance, time: close.time };
             groups.entry(membership.group).or_default().push(disconnect);
         }

@@ -38,7 +38,10 @@ fn report(cases: &mut Cases, longest: &LongestTransaction<'_>) {
     let OpenTime { least, most, has_timed_out } = longest.open;
     // The summary says of an open transaction that this is its age at the end of the capture.
     let has_end = most == Some(least) || transaction.is_open() && !has_timed_out;
-    let open = if longest.has_start && has_end { Measured::exact(least) } else { Measured::at_least(least) };
+    let open = match longest.start {
+        Some(watched) if has_end => watched.exact(least),
+        _ => Measured::at_least(least),
+    };
     let subject = Subject::of(transaction.instance).transaction(longest.id);
     let case = if let Some(watched) = longest.abandoned {
         cases.add_absence(subject, &transaction.requests, watched, Abandoned { open, has_timed_out })

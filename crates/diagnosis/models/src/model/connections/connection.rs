@@ -17,6 +17,7 @@ use kafkascope_traffic::stream::{Direction, Handshake, Mark, Stage, Start, Trans
 use super::missed::MissedBytes;
 use super::progress::Progress;
 use super::trouble::{LostRequest, Trouble};
+use super::usage::Usage;
 use crate::model::{Path, Peers, Tally};
 use crate::observation::{Field, Instance, Observation, Reference, Symbol};
 
@@ -74,6 +75,9 @@ pub struct Connection {
     pub first: Option<Reference>,
     /// The time of the last message.
     pub last: Time,
+    last_request: Option<Time>,
+    last_response: Option<Time>,
+    pub(crate) usage: Usage,
     /// The correlation id of the last message.
     pub(crate) last_correlation: Option<i32>,
     /// The time of the last response, or of a later request that needs no response.
@@ -218,11 +222,18 @@ impl Connection {
         }
     }
 
-    /// The first FIN or RST, and who sent it.
+    /// The first FIN or RST, and who has closed the connection: its sender, unless it answers a TLS alert.
     pub fn first_close(&self) -> Option<(Mark, Side)> {
         let transport = self.transport.as_ref()?;
         let sides = [(&transport.client, Side::Request), (&transport.server, Side::Response)];
-        sides.into_iter().filter_map(|(peer, side)| Some((peer.sent.closed?, side))).min_by_key(|(mark, _)| mark.time)
+        let closes = sides.into_iter().filter_map(|(peer, side)| Some((peer.sent.closed?, side)));
+        let (packet, sender) = closes.min_by_key(|(mark, _)| (mark.time, mark.packet))?;
+        let side = match transport.closed.filter(|first| first.time == packet.time).map(|first| first.by) {
+            Some(Direction::Forward) => Side::Request,
+            Some(Direction::Backward) => Side::Response,
+            None => sender,
+        };
+        Some((packet, side))
     }
 
     /// Whether the client keeps sending data that isn't acknowledged. Its FIN would wait behind that data, so the capture
@@ -230,6 +241,12 @@ impl Connection {
     pub fn may_hide_close(&self) -> bool {
         let stall = self.transport.as_ref().and_then(|transport| transport.client.sent.last_stall);
         self.closed.is_none() && stall.is_some_and(|stall| stall.size > 0 && stall.repeats > 0)
+    }
+
+    /// Whether the broker's FIN may answer one of the client that the capture has lost.
+    pub(crate) fn may_lack_close_of_client(&self) -> bool {
+        let Some(transport) = &self.transport else { return false };
+        transport.client.sent.closed.is_none() && transport.client.sent.has_unseen_end
     }
 
     /// For how long the connection had been unused when it was closed; `None` if a request was waiting. Later requests
@@ -277,6 +294,11 @@ impl Connection {
         let (close, side) = self.first_close()?;
         let is_prompt = (Duration::ZERO..=MAX_CLOSE_DELAY).contains(&(close.time - token.time));
         (side == Side::Response && is_prompt).then_some(token)
+    }
+
+    /// The time of the last message of one side.
+    pub(crate) fn last_of(&self, side: Side) -> Option<Time> {
+        if side == Side::Request { self.last_request } else { self.last_response }
     }
 
     /// When the capture has missed bytes that one side has sent.
@@ -335,6 +357,9 @@ impl Connection {
             greets_again: false,
             first: None,
             last: Time::default(),
+            last_request: None,
+            last_response: None,
+            usage: Usage::default(),
             last_correlation: None,
             answered: None,
             muted_until: None,
@@ -361,6 +386,7 @@ impl Connection {
             mechanism: self.mechanism.map(&mut rename),
             user: self.user.map(&mut rename),
             ticket: self.ticket.map(|ticket| Ticket { service: rename(ticket.service), ..ticket }),
+            usage: Usage::default(),
             trouble: None,
             ..*self
         }
@@ -395,6 +421,8 @@ impl Connection {
 
     #[inline]
     fn add_request(&mut self, request: &Observation<'_>) {
+        self.last_request = Some(request.time);
+        self.usage.add(request);
         if !request.expects_response() {
             self.answered = Some(request.time);
         }
@@ -450,6 +478,7 @@ impl Connection {
 
     #[inline]
     fn add_response(&mut self, response: &Observation<'_>) {
+        self.last_response = Some(response.time);
         self.answered = Some(response.time);
         if let Some(throttle_time) = response.top().int(Field::Throttle) {
             self.muted_until = Some(response.time + Duration::from_milliseconds(throttle_time));

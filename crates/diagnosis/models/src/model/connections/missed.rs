@@ -19,7 +19,12 @@ impl MissedBytes {
 
     /// Whether bytes may be missing at a time or after it.
     pub(crate) fn any_since(&self, time: Time) -> bool {
-        self.periods.last().is_some_and(|(_, end)| *end >= time)
+        self.last() >= Some(time)
+    }
+
+    /// The latest time at which bytes may be missing.
+    pub(crate) fn last(&self) -> Option<Time> {
+        self.periods.last().map(|(_, end)| *end)
     }
 
     /// Compares how much was missing at the start and at the end of a period.

@@ -158,11 +158,6 @@ impl Coverage {
         self.clients.get_or_init(build);
     }
 
-    /// Drops the index of clients because the models are about to change.
-    pub(crate) fn invalidate_clients(&mut self) {
-        self.clients.take();
-    }
-
     fn index(&self) -> Option<&ClientIndex> {
         dev_assert!(self.clients.get().is_some(), "clients are only indexed for a scene");
         self.clients.get()

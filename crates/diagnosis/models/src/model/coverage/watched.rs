@@ -4,11 +4,14 @@
 //! arrive in no fixed order with messages, so they are for descriptions and rules.
 
 use kafkascope_base::duration::Duration;
+use kafkascope_base::measured::Measured;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::stream::{Stall, Start, Transport};
 
-use super::{Aspect, Coverage};
+use super::concerns::LossIndex;
+use super::{Aspect, Concern, Coverage};
+use crate::model::Models;
 use crate::model::connections::{Connection, Connections};
 use crate::observation::Observation;
 
@@ -30,6 +33,11 @@ impl Watched {
 
     pub fn duration(self) -> Duration {
         self.end - self.start
+    }
+
+    /// A figure that nothing can have changed unseen. The models have no other way to an exact one, but adding these up.
+    pub fn exact<T>(self, value: T) -> Measured<T> {
+        Measured::exact(value)
     }
 
     /// The part of the period before a time, or all of it for `None`.
@@ -84,6 +92,27 @@ impl Silence {
     pub(crate) fn former_connection(self) -> Option<u64> {
         let [old, new] = self.connections;
         (old != new).then_some(old)
+    }
+}
+
+/// The questions that come before an exact figure about the state of a group, log or transaction.
+impl Models {
+    /// The time from `start` until the capture may have lost a message with this concern.
+    pub fn watched_from(&self, concern: Concern, start: Time) -> Watched {
+        let Coverage { losses, concerns, .. } = &self.coverage;
+        let index = concerns.get_or_init(|| LossIndex::new(&losses.all(&self.connections), self));
+        Watched { start, end: index.first_after(concern, start).unwrap_or(Time::MAX) }
+    }
+
+    /// The proof that the capture has lost no message with this concern in a period.
+    pub fn watched(&self, concern: Concern, (start, end): (Time, Time)) -> Option<Watched> {
+        let watched = self.watched_from(concern, start);
+        (watched.end >= end).then(|| watched.until(end))
+    }
+
+    /// Like [`Models::watched`], until the end of the capture. `start` is when the capture last showed the state in question.
+    pub fn watched_after(&self, concern: Concern, start: Time) -> Option<Watched> {
+        self.watched(concern, (start, Time::MAX))
     }
 }
 

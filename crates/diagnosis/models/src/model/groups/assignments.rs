@@ -21,10 +21,32 @@ pub struct Assignments {
     first_seen: Reference,
     last_seen: Time,
     empty: Tally,
-    idle_since: Option<Time>,
+    idle: Option<Idle>,
+    /// The longest times without partitions that have ended: those that may have been a cooperative handover, and the others.
+    longest_handover: Duration,
     longest_idle: Duration,
     foreign: Tally,
     last_foreign_topic: Option<ForeignTopic>,
+}
+
+/// When a member got an empty assignment, and in which generation.
+#[derive(Debug, Clone, Copy)]
+struct Idle {
+    since: Time,
+    generation: i64,
+}
+
+/// When a member that gets partitions has only waited for their former owners or for the coordinator, and so wasn't spare.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Handover {
+    Never,
+    Always,
+    /// If it has waited since this epoch.
+    Since(i64),
+    /// If it has waited since this generation, and the assignor takes two rebalances to move a partition (KIP-429).
+    IfCooperative {
+        since: i64,
+    },
 }
 
 /// A topic that a member was assigned although it hadn't subscribed to it.
@@ -58,9 +80,11 @@ impl Assignments {
         self.last_seen - self.first_seen.time
     }
 
-    /// The longest time for which the member was in the group without partitions.
-    pub fn longest_idle(&self) -> Duration {
-        self.longest_idle
+    /// The longest time for which the member was in the group without partitions, and didn't just wait for them.
+    pub fn longest_idle(&self, is_cooperative: bool) -> Duration {
+        let ongoing = self.idle.map_or(Duration::ZERO, |idle| self.last_seen - idle.since);
+        let handover = if is_cooperative { Duration::ZERO } else { self.longest_handover };
+        self.longest_idle.max(ongoing).max(handover)
     }
 
     /// The assignments with which a time without partitions began.
@@ -90,14 +114,19 @@ impl Assignments {
     }
 
     /// Notes any message about the member. `is_idle` is its state after that message.
-    pub(super) fn advance_to(&mut self, time: Time, is_idle: bool) {
+    pub(super) fn advance_to(&mut self, time: Time, is_idle: bool, handover: Handover) {
         self.last_seen = time;
-        if let Some(since) = self.idle_since {
-            self.longest_idle = self.longest_idle.max(time - since);
+        if is_idle {
+            return;
         }
-        if !is_idle {
-            self.idle_since = None;
-        }
+        let Some(idle) = self.idle.take() else { return };
+        let longest = match handover {
+            Handover::Always => return,
+            Handover::Since(epoch) if epoch == idle.generation => return,
+            Handover::IfCooperative { since } if since == idle.generation => &mut self.longest_handover,
+            _ => &mut self.longest_idle,
+        };
+        *longest = (time - idle.since).max(*longest);
     }
 
     pub(super) fn subscribe(&mut self, request: &Observation<'_>, budget: &mut SubscriptionBudget) {
@@ -111,11 +140,11 @@ impl Assignments {
         }
     }
 
-    pub(super) fn assign(&mut self, response: &Observation<'_>, is_idle: bool) {
-        if is_idle && self.idle_since.is_none() {
+    pub(super) fn assign(&mut self, response: &Observation<'_>, is_idle: bool, generation: i64) {
+        if is_idle && self.idle.is_none() {
             let assignment = response.rows_with(Field::Assigned).next().map(|(_, field)| field);
             self.empty.add(response, assignment);
-            self.idle_since = Some(response.time);
+            self.idle = Some(Idle { since: response.time, generation });
         } else if response.key == Some(ApiKey::SYNC_GROUP) {
             self.compare_with_subscription(response);
         }

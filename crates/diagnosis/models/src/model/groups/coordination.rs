@@ -7,14 +7,16 @@
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
-use kafkascope_query::codes::{FENCED_MEMBER_EPOCH, UNKNOWN_MEMBER_ID};
+use kafkascope_query::codes::FENCED_INSTANCE_ID;
 
+use super::assignments::Handover;
 use super::generations::{Answer, Generations, TopicSizes};
 use super::group::{Caller, Group};
 use super::history::{Change, History, Occasion};
-use super::members::{Member, Presence};
+use super::members::Member;
+use super::membership::Departure;
 use super::protocol::{GroupProtocol, JOIN_EPOCH, assigned_topics, is_heartbeat};
-use super::rebalance::Rebalance;
+use super::rebalance::{Cause, Rebalance};
 use crate::model::coverage::{Aspect, Coverage, Moment};
 use crate::observation::{Fact, Field, Instance, Observation, Row, Symbol};
 
@@ -65,15 +67,14 @@ impl<'p> Step<'_, 'p> {
             self.end_silence(contact, coverage);
         }
 
+        let has_joined_unseen = self.group.generations.roster_mut().request(self.member.group, self.request);
         if self.is_join_group() || (self.is_heartbeat() && generation == Some(JOIN_EPOCH)) {
-            let was_member = has_known_id && self.member.is_present();
+            let was_member = has_known_id && self.is_present();
             self.member.is_joining = true;
             self.group.last_caller = Some(Caller { client: self.member.client, time: self.request.time, was_member });
-        } else if self.member.presence == Presence::Unknown && generation.is_some_and(i64::is_positive) {
-            // The member joined before the capture began.
+        } else if has_joined_unseen || self.member.id.is_none() && generation > Some(JOIN_EPOCH) {
             self.member.id = id;
-            self.member.entries = 1;
-            self.set_presence(Presence::Present);
+            self.member.entries = self.member.entries.max(1);
         }
     }
 
@@ -81,11 +82,11 @@ impl<'p> Step<'_, 'p> {
     pub(super) fn leave(&mut self, row: Row<'_, 'p>, id: &Fact<'p>, last_fetch: LastFetch<'_>) {
         self.group.last_caller = Some(Caller { client: self.member.client, time: self.request.time, was_member: true });
         if self.request.top().int(Field::Generation) == Some(STATIC_LEAVE_EPOCH) {
-            self.group.generations.pause(row);
+            self.group.generations.pause(self.member.group, self.request, row);
         } else {
-            self.group.generations.leave(self.group.protocol, self.request, row);
+            self.group.generations.leave(self.member.group, self.group.protocol, self.request, row);
         }
-        self.set_presence(Presence::Away);
+        self.member.id = self.member.id.or(id.name());
         self.member.last_contact = None;
         self.record(Change::Left {
             id,
@@ -105,30 +106,44 @@ impl<'p> Step<'_, 'p> {
 }
 
 /// Responses.
-impl Step<'_, '_> {
+impl<'p> Step<'_, 'p> {
     pub(super) fn apply_response(&mut self) -> Outcome {
         let response = self.message;
         // JoinGroup requests have no generation.
         let requested = self.request.top().int(Field::Generation).unwrap_or(JOIN_EPOCH);
         self.group.is_selected |= response.is_match;
-        if self.member.is_present() {
+        if self.is_present() {
             self.member.last_contact = Some(Moment::of(response));
         }
         if let Some(error) = response.error() {
-            let (generations, mut answer) = self.answer();
-            generations.failure(&mut answer, error);
+            self.apply_error(error);
         }
-        match response.error() {
-            None if response.is_decoded && requested >= 0 => return self.apply_success(requested),
-            // Several requests can fail because of the same removal. Only the first finds the member present.
-            Some(UNKNOWN_MEMBER_ID | FENCED_MEMBER_EPOCH) if self.member.is_present() => {
-                self.set_presence(Presence::Away);
-                self.member.last_contact = None;
-                self.record(Change::Removed);
-            }
-            _ => {}
+        if self.is_heartbeat() && requested < JOIN_EPOCH {
+            self.settle_leave(self.request.top().name(Field::Member), response.error());
+        }
+        if response.error().is_none() && response.is_decoded && requested >= JOIN_EPOCH {
+            return self.apply_success(requested);
         }
         Outcome::default()
+    }
+
+    /// Applies the response to the request of a member to leave. `error` is the one for that member.
+    pub(super) fn settle_leave(&mut self, id: Option<Symbol>, error: Option<i64>) {
+        let Some(id) = id else { return };
+        if self.group.generations.roster_mut().settle_leave(id, self.request, self.message, error) {
+            self.record(Change::Stayed);
+        }
+    }
+
+    fn apply_error(&mut self, error: i64) {
+        let (generations, mut answer) = self.answer();
+        generations.failure(&mut answer, error);
+        let is_removed = self.group.generations.roster_mut().refuse(self.request, self.message, error);
+        // A static member that is fenced lives on in its successor.
+        if is_removed && error != FENCED_INSTANCE_ID && self.request.top().name(Field::Member) == self.member.id {
+            self.member.last_contact = None;
+            self.record(Change::Removed);
+        }
     }
 
     /// Applies a response without an error. `requested` is the generation in its request.
@@ -138,16 +153,17 @@ impl Step<'_, '_> {
         let id = response.top().name(Field::Member).or_else(|| self.request.top().name(Field::Member));
         let is_joining = self.is_join_group() || (self.is_heartbeat() && requested == JOIN_EPOCH);
 
-        let is_recreated = is_joining && self.shows_recreated_group(granted, id);
-        if is_recreated {
-            self.group.recreate();
+        let was_away =
+            matches!(self.group.roster().departure(self.member.id), Some(Departure::Left(_) | Departure::Refused(_)));
+        if is_joining && self.shows_recreated_group(granted, id) {
+            self.group.recreate(response);
             self.member.generation = 0;
         }
         self.learn_settings();
 
         let rebalances_before = self.group.generations.begun();
         let (generations, mut answer) = self.answer();
-        generations.success(&mut answer);
+        let has_arrived = generations.success(&mut answer);
         let has_rebalance = self.group.generations.begun() > rebalances_before;
         if has_rebalance {
             self.record(Change::RebalanceBegan);
@@ -161,36 +177,39 @@ impl Step<'_, '_> {
             self.record(Change::RebalanceContinued);
         }
         if is_joining {
-            self.join(id);
+            self.join(id, has_arrived.then_some(Change::Entered { was_away }));
         }
         if let Some(topics) = assigned_topics {
             self.member.has_empty_assignment = topics <= 0;
-            self.record(Change::Assigned);
+            self.record(Change::Assigned { handover: self.handover() });
         }
         Outcome { has_rebalance, has_assignment: assigned_topics.is_some() }
     }
 
-    /// Whether the generation that a member gets for joining shows that the group was deleted and created again. That
-    /// also happens when an empty group changes its protocol.
+    /// Whether a granted join shows that the group was deleted and created again: the group was empty and had another protocol,
+    /// or its generations start over.
     fn shows_recreated_group(&self, granted: i64, id: Option<Symbol>) -> bool {
+        if self.group.generations.is_replaced_by(GroupProtocol::of(self.request.key)) {
+            return true;
+        }
         let is_used_generation = (1..=self.group.generation()).contains(&granted);
         // The response to such an early request may just have been overtaken by a later one.
         let predates_generation = self.request.time < self.group.generations.since();
         if !is_used_generation || predates_generation {
             return false;
         }
-        let is_new_member = !self.member.is_present() || self.member.id != id;
+        let is_new_member = !self.is_present() || self.member.id != id;
         let is_static = self.request.top().name(Field::Instance).is_some();
         if granted == self.group.generation() {
             // Static members return to their generation, and the newer protocols may put off the next assignment.
             let was_only_fenced = self.group.generations.has_member(id);
-            is_new_member && !is_static && !was_only_fenced && self.other_members() == 0
+            is_new_member && !is_static && !was_only_fenced && !self.group.roster().has_others(self.member.id)
         } else if self.is_heartbeat() {
             let resumes_own_epoch = is_static && granted == self.member.generation;
             !resumes_own_epoch
         } else {
             // Classic members of a consumer group get their own epoch, which may be lower than the group epoch.
-            granted == 1 || (is_new_member && self.other_non_classic_members() == 0)
+            granted == 1 || (is_new_member && !self.has_other_non_classic_members())
         }
     }
 
@@ -198,7 +217,7 @@ impl Step<'_, '_> {
         let response = self.message.top();
         self.group.coordinator = Some(self.message.broker);
         // A consumer group becomes a classic one when its last member of the new protocol is gone.
-        if self.is_heartbeat() || (self.is_join_group() && self.other_non_classic_members() == 0) {
+        if self.is_heartbeat() || (self.is_join_group() && !self.has_other_non_classic_members()) {
             self.group.confirm_protocol(GroupProtocol::of(self.request.key));
         }
         if self.is_join_group() {
@@ -210,20 +229,32 @@ impl Step<'_, '_> {
         }
     }
 
-    /// Applies a granted request to join.
-    fn join(&mut self, id: Option<Symbol>) {
-        // Classic members send JoinGroup in every rebalance, without having been away.
-        let stays = self.is_join_group() && self.member.is_present() && self.member.id == id;
+    /// How the last rebalance may have made a member wait for partitions that others had to give up.
+    fn handover(&self) -> Handover {
+        let generation = self.member.generation;
+        match self.group.protocol {
+            GroupProtocol::Share => Handover::Always,
+            GroupProtocol::Classic => {
+                let last = self.group.generations.last_rebalance().and_then(|position| self.rebalances.get(position));
+                let is_rejoin = matches!(last.and_then(Rebalance::cause), None | Some(Cause::Rejoined));
+                if is_rejoin { Handover::IfCooperative { since: generation - 1 } } else { Handover::Never }
+            }
+            // Its join may have been put off, so that it began to wait with an earlier epoch.
+            _ if self.group.roster().entered(self.member.id) == Some(generation) => Handover::Always,
+            _ => Handover::Since(generation),
+        }
+    }
+
+    /// Applies a granted request to join, with the `arrival` of the member unless it was in the group.
+    fn join(&mut self, id: Option<Symbol>, arrival: Option<Change<'_, 'p>>) {
         self.member.id = id;
         self.member.is_joining = false;
         self.member.joined = Some(self.message.time);
         self.member.last_contact = Some(Moment::of(self.message));
         self.member.longest_silence = None;
-        if !stays {
-            let was_away = self.member.presence == Presence::Away;
+        if let Some(arrival) = arrival {
             self.member.entries += 1;
-            self.set_presence(Presence::Present);
-            self.record(Change::Entered { was_away });
+            self.record(arrival);
         }
         if self.is_join_group() {
             self.record(Change::JoinGroupGranted);
@@ -242,23 +273,12 @@ impl<'p> Step<'_, 'p> {
         is_heartbeat(self.request.key)
     }
 
-    fn other_members(&self) -> u64 {
-        self.group.present - u64::from(self.member.is_present())
+    fn is_present(&self) -> bool {
+        self.group.roster().is_present(self.member.id)
     }
 
-    fn other_non_classic_members(&self) -> u64 {
-        let is_counted = self.member.non_classic_in == Some(self.group.incarnation);
-        self.group.present_non_classic - u64::from(is_counted)
-    }
-
-    /// Changes the presence of the member, and with it the counts of its group.
-    fn set_presence(&mut self, presence: Presence) {
-        let is_present = presence == Presence::Present;
-        let is_non_classic = is_present && self.is_heartbeat();
-        self.group.present = self.other_members() + u64::from(is_present);
-        self.group.present_non_classic = self.other_non_classic_members() + u64::from(is_non_classic);
-        self.member.presence = presence;
-        self.member.non_classic_in = is_non_classic.then_some(self.group.incarnation);
+    fn has_other_non_classic_members(&self) -> bool {
+        self.group.roster().has_other_non_classic(self.member.id)
     }
 
     /// The generations of the group, and the exchange as they need it.

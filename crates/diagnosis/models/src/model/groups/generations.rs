@@ -12,6 +12,7 @@ mod epochs;
 mod holdings;
 mod roster;
 mod round;
+mod seats;
 mod triggers;
 
 use kafkascope_base::duration::Duration;
@@ -23,10 +24,12 @@ use kafkascope_query::codes::{MEMBER_ID_REQUIRED, NOT_COORDINATOR};
 use self::classic::Classic;
 use self::epochs::Epochs;
 pub(super) use self::holdings::TopicSizes;
-use self::roster::{Enrolled, Roster};
+pub(super) use self::roster::Roster;
+use self::seats::Enrolled;
 use self::triggers::{Trigger, Triggers};
 use super::protocol::{GroupProtocol, JOIN_EPOCH, is_heartbeat};
 use super::rebalance::{Cause, Rebalance};
+use crate::model::Watched;
 use crate::observation::{Field, Observation, Row, Symbol};
 
 const MAX_REBALANCES: usize = 1 << 16;
@@ -49,6 +52,12 @@ struct State {
     current: i64,
     /// The time of the first response with the current generation.
     since: Time,
+    /// The time of the first response without an error.
+    first_heard: Option<Time>,
+    /// Until then, no rebalance had begun after the last one, and the capture showed all that the next one starts from.
+    last_stable: Time,
+    /// That time when the group got the current generation.
+    stable_before: Time,
     roster: Roster,
     triggers: Triggers,
     /// Number of rebalances that members were captured in.
@@ -130,18 +139,40 @@ impl Generations {
         self.state.count - self.state.doubted
     }
 
-    /// The number of rebalances until a time. It is a lower bound unless the capture would have shown each one.
-    pub(super) fn rebalances(&self, end: Time) -> Option<Measured<u64>> {
+    pub(super) fn roster(&self) -> &Roster {
+        &self.state.roster
+    }
+
+    pub(super) fn roster_mut(&mut self) -> &mut Roster {
+        &mut self.state.roster
+    }
+
+    /// The periods in which a rebalance would leave no trace in the numbers of the generations: before the first one, and
+    /// after the last one.
+    pub(super) fn unnumbered_periods(&self) -> [(Time, Time); 2] {
+        [(Time::MIN, self.state.first_heard.unwrap_or(Time::MAX)), (self.state.last_stable, Time::MAX)]
+    }
+
+    /// Whether a request to join finds an empty group of another protocol, which is deleted for it.
+    pub(super) fn is_replaced_by(&self, protocol: GroupProtocol) -> bool {
+        let is_empty = || self.state.roster.seats.by_silence().all(|member| member.is_pending);
+        self.protocol != GroupProtocol::Unknown && self.protocol != protocol && is_empty()
+    }
+
+    /// The number of rebalances until a time. It is a lower bound unless the capture has `watched` the group, and would have
+    /// shown each one.
+    pub(super) fn rebalances(&self, end: Time, watched: Option<Watched>) -> Option<Measured<u64>> {
         let state = &self.state;
         let may_have_more = state.may_have_missed || state.is_in_doubt || state.is_redirected || state.has_come_late();
-        let is_exact = !may_have_more && state.with_all_members == state.count;
+        let has_all = !may_have_more && state.with_all_members == state.count;
+        let exact = if has_all { watched.map(|watched| watched.exact(state.count)) } else { None };
         if self.captured() > 0 {
-            return Some(if is_exact { Measured::exact(state.count) } else { Measured::at_least(self.captured()) });
+            return exact.or(Some(Measured::at_least(self.captured())));
         }
         // Only a member that stays to the end shows that there was none.
-        let last_heard = state.roster.by_silence().next_back()?;
+        let last_heard = state.roster.seats.by_silence().next_back()?;
         let has_stayed = last_heard.generation > 0 && end - last_heard.last_contact <= MAX_HEARTBEAT_INTERVAL;
-        (is_exact && has_stayed).then_some(Measured::exact(0))
+        if has_stayed { exact } else { None }
     }
 
     /// The number of rebalances, with those that are still in doubt.
@@ -150,7 +181,7 @@ impl Generations {
     }
 
     pub(super) fn has_member(&self, id: Option<Symbol>) -> bool {
-        self.state.roster.get(id, None).is_some_and(|member| !member.is_pending)
+        self.state.roster.seats.get(id, None).is_some_and(|member| !member.is_pending)
     }
 
     pub(super) fn last_rebalance(&self) -> Option<usize> {
@@ -159,7 +190,7 @@ impl Generations {
 
     /// The number of members, partitions and triggers that are kept.
     pub(super) fn size(&self) -> usize {
-        self.state.roster.len() + self.state.triggers.len() + self.epochs.size()
+        self.state.roster.size() + self.state.triggers.len() + self.epochs.size()
     }
 }
 
@@ -181,10 +212,17 @@ impl Generations {
         }
     }
 
-    /// Removes the member that `row` names. It has left as soon as it says so, because it may not wait for the response.
-    pub(super) fn leave(&mut self, protocol: GroupProtocol, request: &Observation<'_>, row: Row<'_, '_>) {
+    /// Removes the member that `row` names.
+    pub(super) fn leave(
+        &mut self,
+        group: Symbol,
+        protocol: GroupProtocol,
+        request: &Observation<'_>,
+        row: Row<'_, '_>,
+    ) {
         let id = row.name(Field::Member);
-        let known = self.state.roster.take(id, row.name(Field::Instance));
+        self.state.roster.leave(group, request, row);
+        let known = self.state.roster.vacate(row);
         let client = match &known {
             Some(member) => member.client,
             // A tool that removes a static member names only its `group.instance.id`.
@@ -198,26 +236,20 @@ impl Generations {
 
     /// Notes that a static member leaves for a restart. Some clients name their `group.instance.id` only then and when
     /// they join.
-    pub(super) fn pause(&mut self, row: Row<'_, '_>) {
-        if let Some(member) = self.state.roster.take(row.name(Field::Member), None) {
-            self.state.roster.insert(Enrolled { static_id: row.name(Field::Instance), ..member });
+    pub(super) fn pause(&mut self, group: Symbol, request: &Observation<'_>, row: Row<'_, '_>) {
+        self.state.roster.leave(group, request, row);
+        if let Some(member) = self.state.roster.seats.take(row.name(Field::Member), None) {
+            self.state.roster.seats.insert(Enrolled { static_id: row.name(Field::Instance), ..member });
         }
     }
 
-    /// Applies a response without an error.
-    pub(super) fn success(&mut self, answer: &mut Answer<'_, '_>) {
+    /// Applies a response without an error. Returns whether its member has arrived with it.
+    pub(super) fn success(&mut self, answer: &mut Answer<'_, '_>) -> bool {
         self.state.is_redirected = false;
+        self.state.first_heard.get_or_insert(answer.response.time);
+        self.protocol = answer.protocol;
         let requested = answer.requested();
-        let previous_protocol = std::mem::replace(&mut self.protocol, answer.protocol);
-        let has_changed_protocol = previous_protocol != answer.protocol && previous_protocol != GroupProtocol::Unknown;
-        if has_changed_protocol
-            && requested == JOIN_EPOCH
-            && self.state.roster.by_silence().all(|member| member.is_pending)
-        {
-            // An empty group is deleted when a member of another protocol joins.
-            self.restart();
-        }
-        if let Some(member) = self.state.roster.get(answer.member_id(), None) {
+        if let Some(member) = self.state.roster.seats.get(answer.member_id(), None) {
             let pause = answer.request.time - member.last_contact;
             self.state.longest_pause = self.state.longest_pause.max(Some(pause));
         }
@@ -235,6 +267,8 @@ impl Generations {
         } else {
             self.epochs.success(&mut self.state, answer);
         }
+        // A static member that has left for a restart keeps its epoch, and so may still commit.
+        answer.request.key != Some(ApiKey::OFFSET_COMMIT) && self.state.roster.accept(answer)
     }
 
     /// A request that is refused begins no rebalance.
@@ -247,24 +281,26 @@ impl Generations {
         self.refuse(answer.request);
         match error {
             NOT_COORDINATOR => self.state.is_redirected = true,
-            MEMBER_ID_REQUIRED => self.state.roster.expect(answer),
+            MEMBER_ID_REQUIRED => self.state.roster.seats.expect(answer),
             _ if answer.protocol == GroupProtocol::Classic => self.classic.failure(&mut self.state, answer, error),
             _ => self.epochs.failure(&mut self.state, answer, error),
         }
     }
 
-    /// Starts over, because the group was deleted and a member has created it again.
-    pub(super) fn restart(&mut self) {
-        let mut triggers = std::mem::take(&mut self.state.triggers);
+    /// Starts over, because the group was deleted and the request that this response answers has created it again.
+    pub(super) fn restart(&mut self, response: &Observation<'_>) {
+        let State { current, roster, triggers, .. } = &mut self.state;
+        *current = 0;
         triggers.keep_joins();
-        let roster = self.state.roster.only_pending();
-        self.forget_members();
-        self.state = State { current: 0, roster, triggers, ..std::mem::take(&mut self.state) };
+        roster.seats = roster.seats.only_pending();
+        roster.miss_unseated(response);
+        self.classic = Classic::default();
+        self.epochs = Epochs::default();
     }
 
     /// Goes on as if the capture began here.
     pub(super) fn forget_members(&mut self) {
-        self.state.roster = Roster::default();
+        self.state.roster.forget();
         self.state.triggers = Triggers::default();
         self.classic = Classic::default();
         self.epochs = Epochs::default();
@@ -275,6 +311,7 @@ impl State {
     fn enter(&mut self, generation: i64, time: Time) {
         self.current = generation;
         self.since = time;
+        self.stable_before = self.last_stable;
     }
 
     /// Whether its members would have been heard earlier, so that they were with a coordinator outside the capture.
@@ -312,6 +349,9 @@ impl State {
             generation: self.current,
             origin: None,
             request: None,
+            rests_on: self.stable_before,
+            granted: answer.response.time,
+            watched: None,
             first_sign: answer.response.time,
             end: answer.response.time,
             is_complete: false,

@@ -5,8 +5,9 @@ use std::ops::RangeInclusive;
 
 use kafkascope_base::time::Time;
 
-use super::generations::Generations;
+use super::generations::{Generations, Roster};
 use super::protocol::GroupProtocol;
+use crate::model::Watched;
 use crate::observation::{Client, Observation, Symbol};
 
 #[derive(Debug, Default)]
@@ -23,13 +24,9 @@ pub struct Group {
     pub members: u64,
 
     pub(super) generations: Generations,
-    /// How often the group was deleted and created again.
-    pub(super) incarnation: u64,
+    /// The proof that no loss of the capture hides a rebalance.
+    pub(super) watched: Option<Watched>,
     pub(super) last_caller: Option<Caller>,
-    /// Number of captured members that have joined and not left.
-    pub(super) present: u64,
-    /// Number of present members that joined this incarnation with a protocol other than the classic one.
-    pub(super) present_non_classic: u64,
 
     /// The coordinator has accepted a member, so requests alone no longer say what the protocol is.
     is_protocol_confirmed: bool,
@@ -65,6 +62,10 @@ impl Group {
         self.generations.captured()
     }
 
+    pub(super) fn roster(&self) -> &Roster {
+        self.generations.roster()
+    }
+
     /// Notes any request that names the group.
     pub(super) fn mention(&mut self, request: &Observation<'_>) {
         self.is_selected |= request.is_match;
@@ -86,12 +87,10 @@ impl Group {
     }
 
     /// Notes that the group was deleted and created again, so that its generations start over.
-    pub(super) fn recreate(&mut self) {
+    pub(super) fn recreate(&mut self, response: &Observation<'_>) {
         self.earlier_generations = self.generation_count();
         self.requested_generations = None;
-        self.incarnation += 1;
-        self.generations.restart();
-        self.present_non_classic = 0;
+        self.generations.restart(response);
         self.assignor = None;
     }
 }

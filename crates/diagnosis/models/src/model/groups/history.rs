@@ -3,17 +3,15 @@
 use arrayvec::ArrayVec;
 use kafkascope_base::bounded::SmallTable;
 use kafkascope_base::time::Time;
-use kafkascope_protocol::protocol::ApiKey;
-use kafkascope_query::codes::{COORDINATOR_NOT_AVAILABLE, FENCED_INSTANCE_ID, NOT_COORDINATOR, UNRELEASED_INSTANCE_ID};
+use kafkascope_query::codes::{FENCED_INSTANCE_ID, UNRELEASED_INSTANCE_ID};
 
-use super::assignments::{Assignments, SubscriptionBudget};
+use super::assignments::{Assignments, Handover, SubscriptionBudget};
 use super::group::Group;
 use super::group_history::GroupHistory;
 use super::member_history::{
     GroupClient, HeartbeatPause, MemberDeparture, MemberEvent, MemberHistories, MemberRemoval,
 };
 use super::members::Member;
-use super::memberships::{MemberJoin, MemberLeave, Memberships};
 use super::owners::{Owners, Tenure};
 use super::protocol::{GroupProtocol, is_commit, is_for_coordinator};
 use crate::model::common::Tally;
@@ -26,7 +24,6 @@ const MAX_USERS_OF_STATIC_ID: usize = 4;
 pub(super) struct History {
     pub groups: SmallTable<Symbol, GroupHistory>,
     pub members: MemberHistories,
-    pub memberships: Memberships,
     pub owners: Owners,
     /// The key is a group and a `group.instance.id`.
     pub static_ids: SmallTable<(Symbol, Symbol), Option<StaticId>>,
@@ -45,11 +42,13 @@ pub(super) enum Change<'m, 'p> {
     /// The member got a generation in response to JoinGroup, whether it is new to the group or not.
     JoinGroupGranted,
     /// The member got an assignment, which may be empty.
-    Assigned,
+    Assigned { handover: Handover },
     /// The member sent its first request after this silence.
     Heard { silence: Silence },
     /// The member said that it leaves.
     Left { id: &'m Fact<'p>, reason: Option<&'m Fact<'p>>, last_fetch: Option<Time> },
+    /// The coordinator has refused to let it leave.
+    Stayed,
     /// The coordinator no longer knows the member, or has fenced its epoch.
     Removed,
 }
@@ -77,7 +76,6 @@ impl History {
     pub(super) fn has_overflowed(&self) -> bool {
         self.groups.has_overflowed()
             || self.members.has_overflowed()
-            || self.memberships.has_overflowed()
             || self.static_ids.has_overflowed()
             || self.subscriptions.has_overflowed()
     }
@@ -85,10 +83,10 @@ impl History {
     pub(super) fn record<'p>(&mut self, change: Change<'_, 'p>, member: &mut Member, occasion: Occasion<'_, 'p>) {
         let Occasion { group, request, message } = occasion;
         let client = GroupClient { group: member.group, instance: member.instance() };
-        let is_idle = member.is_idle();
-        self.record_membership(change, member, occasion);
+        let (is_idle, generation) = (member.is_idle(group), member.generation);
         let assignments = member.assignments.get_or_insert_with(|| Box::new(Assignments::new(message)));
-        assignments.advance_to(message.time, is_idle);
+        let handover = if let Change::Assigned { handover } = change { handover } else { Handover::Never };
+        assignments.advance_to(message.time, is_idle, handover);
         let (_, group_history) = self.groups.row(member.group);
 
         match change {
@@ -104,8 +102,8 @@ impl History {
                 group_history.grant_join(group, request, message);
                 assignments.subscribe(request, &mut self.subscriptions);
             }
-            Change::Assigned => {
-                assignments.assign(message, is_idle);
+            Change::Assigned { .. } => {
+                assignments.assign(message, is_idle, generation);
                 let partitions = message.places(Field::AssignedTopic, Field::AssignedPartition).collect();
                 self.replace_partitions(member, partitions, occasion);
             }
@@ -119,42 +117,16 @@ impl History {
                 let sender = GroupClient { instance: request.instance(), ..client };
                 let departure = MemberDeparture::new(member, request, id, reason, last_fetch);
                 self.members.add_departure(sender, departure);
-                self.replace_partitions(member, Vec::new(), occasion);
+                if let Some(assignments) = &member.assignments {
+                    self.owners.revoke(Tenure::by_assignment(member, message), assignments.owned.iter().copied());
+                }
             }
+            Change::Stayed => self.owners.resume(client.group, &assignments.owned, request.index),
             Change::Removed => {
                 group_history.count_exit();
                 self.members.add(client, MemberEvent::Removed(MemberRemoval::new(member, group, message)));
                 self.replace_partitions(member, Vec::new(), occasion);
             }
-        }
-    }
-
-    /// Records a change for the member id that the member has at that moment.
-    fn record_membership(&mut self, change: Change<'_, '_>, member: &Member, occasion: Occasion<'_, '_>) {
-        let Occasion { group, request, message } = occasion;
-        let id = match change {
-            Change::Left { id, .. } => id.name(),
-            _ => member.id,
-        };
-        let Some(id) = id else { return };
-        let Some(membership) = self.memberships.entry(member.group, id, request) else { return };
-        membership.is_selected |= message.is_match;
-        match change {
-            Change::Entered { .. } => {
-                membership.begin(MemberJoin { response: message.reference(), generation: member.generation });
-            }
-            Change::Left { reason, .. } => {
-                let reason = reason.and_then(Fact::name);
-                membership.left = Some(MemberLeave { request: message.reference(), reason });
-            }
-            Change::Removed => membership.removed = Some(message.reference()),
-            Change::Assigned => {
-                // Kafka Connect and streams groups assign tasks instead.
-                let lists_partitions = message.has(Field::AssignedPartition) || member.has_empty_assignment;
-                let is_exclusive = group.protocol != GroupProtocol::Share;
-                membership.assigned = (lists_partitions && is_exclusive).then_some(message.index);
-            }
-            _ => {}
         }
     }
 
@@ -181,14 +153,6 @@ impl History {
         if is_commit(request.key) {
             self.members.add_commit(GroupClient { group, instance: request.instance() }, request, response);
         }
-        // TxnOffsetCommit has the member id of a consumer, but comes from a producer.
-        if request.key != Some(ApiKey::TXN_OFFSET_COMMIT)
-            && matches!(response.error(), None | Some(NOT_COORDINATOR | COORDINATOR_NOT_AVAILABLE))
-            && let Some(id) = request.top().name(Field::Member)
-            && let Some(membership) = self.memberships.entry(group, id, request)
-        {
-            membership.locate(request, response);
-        }
     }
 
     fn record_static_id(&mut self, group: Symbol, id: Symbol, request: &Observation<'_>, response: &Observation<'_>) {
@@ -203,24 +167,10 @@ impl History {
         }
     }
 
-    /// Counts an accepted commit. It also shows the partitions of a member that was assigned them before the capture.
-    pub(super) fn record_accepted_commit(
-        &mut self,
-        group: Symbol,
-        request: &Observation<'_>,
-        response: &Observation<'_>,
-    ) {
-        if !is_commit(request.key) || response.error().is_some() {
-            return;
-        }
-        let Some(id) = request.top().name(Field::Member) else { return };
-        let Some(membership) = self.memberships.entry(group, id, request) else { return };
-        membership.commits += 1;
-        membership.is_selected |= request.is_match;
-        if membership.assigned.is_none() {
-            for (_, place) in request.partitions() {
-                self.owners.add(place, Tenure::by_commit(group, id, request));
-            }
+    /// Records the partitions in the accepted commit of a member whose assignment isn't known.
+    pub(super) fn record_committed(&mut self, group: Symbol, id: Symbol, request: &Observation<'_>) {
+        for (_, place) in request.partitions() {
+            self.owners.add(place, Tenure::by_commit(group, id, request));
         }
     }
 }

@@ -1,4 +1,5 @@
-//! The current state of each member, and how members are told apart although their ids and connections change.
+//! How members are told apart although their ids and connections change, and their settings and silences. Whether one is in
+//! its group is for the roster to say.
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -9,6 +10,7 @@ use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 
 use super::assignments::Assignments;
+use super::group::Group;
 use crate::model::coverage::{Moment, Silence};
 use crate::observation::{Client, Field, Instance, Observation, Row, Symbol};
 
@@ -25,7 +27,6 @@ pub struct Member {
     pub(super) client: Client,
     /// Its latest member id.
     pub(super) id: Option<Symbol>,
-    pub(super) presence: Presence,
     /// Its generation or member epoch.
     pub(super) generation: i64,
     /// How often it has entered the group. Taking part in a rebalance with the same member id doesn't count.
@@ -34,8 +35,6 @@ pub struct Member {
     pub(super) joined: Option<Time>,
     /// It has asked to join, and that hasn't been granted yet.
     pub(super) is_joining: bool,
-    /// The incarnation of its group in which it counts as present with a protocol other than the classic one.
-    pub(super) non_classic_in: Option<u64>,
 
     pub(super) session_timeout: Option<Duration>,
     /// Consumers send `max.poll.interval.ms` as this timeout.
@@ -58,14 +57,6 @@ pub struct Member {
     static_id: Option<Symbol>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Presence {
-    Unknown,
-    Present,
-    /// It has left, or was removed.
-    Away,
-}
-
 impl Member {
     fn new(number: usize, group: Symbol, request: &Observation<'_>) -> Self {
         Self {
@@ -73,12 +64,10 @@ impl Member {
             number,
             client: request.sender(),
             id: None,
-            presence: Presence::Unknown,
             generation: 0,
             entries: 0,
             joined: None,
             is_joining: false,
-            non_classic_in: None,
             session_timeout: None,
             rebalance_timeout: None,
             heartbeat_interval: None,
@@ -101,13 +90,9 @@ impl Member {
         Instance { id, host: self.host }
     }
 
-    pub(super) fn is_present(&self) -> bool {
-        self.presence == Presence::Present
-    }
-
     /// Whether it is in the group, but has no partitions.
-    pub(super) fn is_idle(&self) -> bool {
-        self.is_present() && self.has_empty_assignment
+    pub(super) fn is_idle(&self, group: &Group) -> bool {
+        self.has_empty_assignment && group.roster().is_present(self.id)
     }
 
     /// Reads the timeouts in a request. The protocols without JoinGroup send -1 for a value that hasn't changed.
@@ -121,14 +106,14 @@ impl Member {
     }
 
     /// Whether a newcomer with the same client id may be this member after a restart.
-    fn may_return_as(&self, static_id: Option<Symbol>, group_generation: i64) -> bool {
+    fn may_return_as(&self, static_id: Option<Symbol>, group: &Group) -> bool {
         if self.static_id.is_some() || static_id.is_some() {
             return self.static_id == static_id;
         }
         // Only classic members send a session timeout, and only they have to join every generation.
         let is_classic = self.session_timeout.is_some();
-        let has_missed_generation = is_classic && self.generation < group_generation && !self.is_joining;
-        self.presence == Presence::Away || self.connection.is_none() || has_missed_generation
+        let has_missed_generation = is_classic && self.generation < group.generation() && !self.is_joining;
+        group.roster().departure(self.id).is_some() || self.connection.is_none() || has_missed_generation
     }
 }
 
@@ -174,18 +159,18 @@ impl Members {
     /// The sender of a request: a known member, one that was restarted, or a new one. `None` if there is no room.
     pub(super) fn identify(
         &mut self,
-        group: Symbol,
-        group_generation: i64,
+        name: Symbol,
+        group: &Group,
         row: Row<'_, '_>,
         request: &Observation<'_>,
     ) -> Option<&mut Member> {
         let id = row.name(Field::Member);
         let number = self
-            .find(group, id, request.connection)
-            .or_else(|| self.find_restarted(group, group_generation, row, request))
-            .or_else(|| self.add(group, request))?;
+            .find(name, id, request.connection)
+            .or_else(|| self.find_restarted(name, group, row, request))
+            .or_else(|| self.add(name, request))?;
         if let Some(id) = id {
-            self.by_id.insert((group, id), number);
+            self.by_id.insert((name, id), number);
         }
         self.by_connection.insert(request.connection, number);
 
@@ -198,8 +183,8 @@ impl Members {
 
     fn find_restarted(
         &self,
-        group: Symbol,
-        group_generation: i64,
+        name: Symbol,
+        group: &Group,
         row: Row<'_, '_>,
         request: &Observation<'_>,
     ) -> Option<usize> {
@@ -208,9 +193,9 @@ impl Members {
             return None;
         }
         let static_id = row.name(Field::Instance);
-        let numbers = self.namesakes.get(&(group, request.sender()))?;
+        let numbers = self.namesakes.get(&(name, request.sender()))?;
         let namesakes = numbers.iter().filter_map(|number| self.all.get(*number));
-        let candidates = namesakes.filter(|member| member.may_return_as(static_id, group_generation));
+        let candidates = namesakes.filter(|member| member.may_return_as(static_id, group));
         // Containers come back with another address, so the same host is only preferred.
         let likeliest = candidates.min_by_key(|member| (member.host != request.client.ip(), member.entries))?;
         Some(likeliest.number)

@@ -2,7 +2,9 @@
 
 use std::collections::VecDeque;
 
+use foldhash::fast::RandomState;
 use foldhash::{HashMap, HashSet};
+use indexmap::IndexMap;
 use kafkascope_base::bounded::Table;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
@@ -10,14 +12,14 @@ use kafkascope_base::time::Time;
 use super::members::Member;
 use crate::observation::{Instance, Observation, Place, Reference, Symbol, Symbols};
 
-/// Beyond either limit, a new tenure replaces the oldest one of its partition.
+/// Beyond either limit, a new tenure replaces the oldest one that its group has in its partition.
 const MAX_TENURES_PER_PARTITION: usize = 256;
 const MAX_TENURES: usize = 1 << 18;
 
 #[derive(Debug, Default)]
 pub struct Owners {
-    /// The tenures of each partition, in the order in which they began.
-    tenures: Table<Place, VecDeque<Tenure>>,
+    /// For each partition and group, the tenures in the order in which they began.
+    tenures: Table<Place, IndexMap<Symbol, VecDeque<Tenure>, RandomState>>,
     /// Number of all tenures.
     count: usize,
     has_forgotten: bool,
@@ -76,11 +78,11 @@ impl Tenure {
 
 impl Owners {
     pub fn of(&self, place: Place) -> impl Iterator<Item = &Tenure> {
-        self.tenures.get(&place).into_iter().flatten()
+        self.tenures.get(&place).into_iter().flat_map(IndexMap::values).flatten()
     }
 
     pub fn all(&self) -> impl Iterator<Item = (Place, &Tenure)> {
-        self.tenures.rows().flat_map(|(place, tenures)| tenures.iter().map(|tenure| (*place, tenure)))
+        self.tenures.rows().flat_map(|(place, groups)| groups.values().flatten().map(|tenure| (*place, tenure)))
     }
 
     /// For how much of a period a client had given up a partition, and not got it back.
@@ -88,7 +90,9 @@ impl Owners {
         let within_period = |from: Time, to: Time| (to.min(end) - from.max(start)).max(Duration::ZERO);
         let mut total = Duration::ZERO;
         let mut owned_until = None;
-        for tenure in self.of(place).filter(|tenure| tenure.instance == instance) {
+        let mut own: Vec<&Tenure> = self.of(place).filter(|tenure| tenure.instance == instance).collect();
+        own.sort_by_key(|tenure| tenure.from.message);
+        for tenure in own {
             if let Some(revoked) = owned_until {
                 total += within_period(revoked, tenure.from.time);
             }
@@ -122,15 +126,29 @@ impl Owners {
     /// Replaces the `previous` partitions of a member. Returns the `assigned` partitions for which there was room.
     pub(super) fn reassign(&mut self, tenure: Tenure, previous: &[Place], mut assigned: Vec<Place>) -> Vec<Place> {
         let kept: HashSet<Place> = assigned.iter().copied().collect();
-        for revoked in previous.iter().filter(|place| !kept.contains(place)) {
-            if let Some(current) = self.current(tenure.group, *revoked)
-                && current.assignee == tenure.assignee
-            {
-                current.until = Some(tenure.from);
-            }
-        }
+        self.revoke(tenure, previous.iter().copied().filter(|place| !kept.contains(place)));
         assigned.retain(|place| self.add(*place, tenure));
         assigned
+    }
+
+    /// Takes partitions from a member, at the message from which `next` would begin.
+    pub(super) fn revoke(&mut self, next: Tenure, places: impl Iterator<Item = Place>) {
+        for place in places {
+            if let Some(current) = self.current(next.group, place)
+                && current.assignee == next.assignee
+            {
+                current.until = Some(next.from);
+            }
+        }
+    }
+
+    /// Takes back that a request has revoked these partitions.
+    pub(super) fn resume(&mut self, group: Symbol, places: &[Place], request: u64) {
+        for place in places {
+            if let Some(last) = self.last(group, *place) {
+                last.until.take_if(|until| until.message == request);
+            }
+        }
     }
 
     /// Starts a tenure, or confirms the current one if it has the same owner. Returns whether there was room.
@@ -143,12 +161,15 @@ impl Owners {
             // A member that has crashed doesn't give up its partitions, so its tenure ends with the next one.
             current.until = Some(tenure.from);
         }
-        let Some(tenures) = self.tenures.entry(place) else { return false };
+        let Some(groups) = self.tenures.entry(place) else { return false };
+        if self.count >= MAX_TENURES && !groups.contains_key(&tenure.group) {
+            self.has_forgotten = true;
+            return false;
+        }
+        let tenures = groups.entry(tenure.group).or_insert_with(|| VecDeque::with_capacity(1));
         if tenures.len() >= MAX_TENURES_PER_PARTITION || self.count >= MAX_TENURES {
             self.has_forgotten = true;
-            if tenures.pop_front().is_none() {
-                return false;
-            }
+            tenures.pop_front();
         } else {
             self.count += 1;
         }
@@ -157,7 +178,10 @@ impl Owners {
     }
 
     fn current(&mut self, group: Symbol, place: Place) -> Option<&mut Tenure> {
-        let last = self.tenures.find(&place)?.iter_mut().rfind(|tenure| tenure.group == group)?;
-        last.until.is_none().then_some(last)
+        self.last(group, place).filter(|last| last.until.is_none())
+    }
+
+    fn last(&mut self, group: Symbol, place: Place) -> Option<&mut Tenure> {
+        self.tenures.find(&place)?.get_mut(&group)?.back_mut()
     }
 }

@@ -51,8 +51,18 @@ pub fn is_heartbeat(key: Option<ApiKey>) -> bool {
 }
 
 /// Whether requests of an API join, keep or leave a group in any protocol.
-pub(super) fn is_about_membership(key: Option<ApiKey>) -> bool {
+pub(in crate::model) fn is_about_membership(key: Option<ApiKey>) -> bool {
     is_heartbeat(key) || GroupProtocol::of(key) == GroupProtocol::Classic
+}
+
+/// Whether a request has the fields that say who sends it and what it asks for. Its end may be cut off.
+pub(super) fn shows_intent(request: &Observation<'_>) -> bool {
+    match request.key {
+        _ if request.is_decoded => true,
+        Some(ApiKey::JOIN_GROUP) => request.has(Field::ProtocolType),
+        Some(ApiKey::LEAVE_GROUP) => request.has(Field::Member),
+        _ => request.has(Field::Member) && request.has(Field::Generation),
+    }
 }
 
 pub(super) fn is_commit(key: Option<ApiKey>) -> bool {

@@ -5,6 +5,7 @@ use kafkascope_base::measured::{Bound, Measured};
 use kafkascope_base::time::Time;
 
 use super::protocol::GroupProtocol;
+use crate::model::{Concern, Models, Watched};
 use crate::observation::{Client, Symbol};
 
 /// A new generation of a classic group, or a new epoch in the other protocols.
@@ -17,6 +18,12 @@ pub struct Rebalance {
     pub origin: Option<Origin>,
     /// The earliest request with which a captured member has asked for it. An unseen event may have come first.
     pub request: Option<Origin>,
+    /// What is concluded about it rests on the messages of its group from this time on.
+    pub(super) rests_on: Time,
+    /// The proof that the capture has lost none of them until its end.
+    pub(super) watched: Option<Watched>,
+    /// The time of the first response with the generation.
+    pub(super) granted: Time,
     /// The first message that shows that it is under way.
     pub first_sign: Time,
     /// The last captured response that gave a member this generation or its assignment.
@@ -82,13 +89,33 @@ impl Rebalance {
     /// The time from its start until the last member had its assignment. `None` if the capture has only one moment of it.
     pub fn duration(&self) -> Option<Measured<Duration>> {
         let value = self.end - self.start();
-        let bound = match self.origin.map(|origin| origin.start) {
-            Some(Start::At(_)) if self.is_complete => Bound::Exact,
-            Some(Start::NotBefore(_)) if self.is_complete => Bound::AtMost,
-            _ if value.is_positive() => Bound::AtLeast,
-            _ => return None,
-        };
-        Some(Measured { value, bound })
+        let watched = if self.is_complete { self.watched } else { None };
+        match (self.origin.map(|origin| origin.start), watched) {
+            (Some(Start::At(_)), Some(watched)) => Some(watched.exact(value)),
+            (Some(Start::NotBefore(_)), Some(_)) => Some(Measured::at_most(value)),
+            _ => value.is_positive().then_some(Measured::at_least(value)),
+        }
+    }
+
+    /// Takes back what the messages that the capture has lost could make untrue.
+    pub(super) fn as_far_as_watched(mut self, models: &Models) -> Self {
+        let watched = models.watched_from(Concern::Group(self.group), self.rests_on);
+        if watched.end() >= self.end {
+            self.watched = Some(watched.until(self.end));
+            return self;
+        }
+        self.is_complete = false;
+        // With epochs, the end and each cause but a request follow from the partitions of all members.
+        let is_classic = self.protocol == GroupProtocol::Classic;
+        if !is_classic {
+            self.end = self.granted;
+            self.origin.take_if(|origin| matches!(origin.cause, Cause::TimedOut | Cause::TopicChanged));
+        }
+        if watched.end() < self.granted {
+            // Its triggers may belong to a lost generation, or may have followed a lost one.
+            (self.origin, self.request, self.first_sign) = (None, None, self.granted);
+        }
+        self
     }
 
     /// The least that it can have taken.

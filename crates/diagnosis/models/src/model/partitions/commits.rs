@@ -51,6 +51,8 @@ pub struct Committed {
     pub is_selected: bool,
     pub first: Option<FirstOffset>,
     pub(super) last: Option<Sighting>,
+    /// The number of the request with the last commit.
+    last_commit: u64,
     /// The offsets that the commits in the capture have moved past.
     pub passed: Ranges,
     /// The offset over time.
@@ -81,6 +83,8 @@ pub struct FirstOffset {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Sighting {
     pub time: Time,
+    /// The time of the response.
+    pub confirmed: Time,
     pub message: u64,
     pub instance: Instance,
     pub client_port: u16,
@@ -132,6 +136,8 @@ pub(super) struct Commit {
     is_member: bool,
     peers: Peers,
     message: Reference,
+    /// The time of the response.
+    confirmed: Time,
     connection: u64,
     client_port: u16,
 }
@@ -151,7 +157,9 @@ pub(super) fn accepted(
 ) -> impl Iterator<Item = Commit> {
     let failed: HashSet<Place> = response.rows_with(Field::Error).filter_map(|(row, _)| row.place()).collect();
     let successors = successors(request, response, names);
+    let confirmed = response.time;
     offsets_in(request, None).filter_map(move |mut commit| {
+        commit.confirmed = confirmed;
         let (topic, number) = commit.place;
         commit.place = (successors.get(&topic).copied().unwrap_or(topic), number);
         if failed.contains(&commit.place) { None } else { Some(commit) }
@@ -191,6 +199,7 @@ fn offsets_in(message: &Observation<'_>, default_group: Option<Symbol>) -> impl 
             is_member,
             peers,
             message: message.reference(),
+            confirmed: message.time,
             connection: message.connection,
             client_port: message.client.port(),
         })
@@ -414,6 +423,10 @@ impl Committed {
 
     fn add(&mut self, commit: &Commit, end: Option<Offset>) {
         let Commit { offset, peers, message, .. } = *commit;
+        // A coordinator keeps the offset that it has got last, even if a transaction with an earlier one ends after that.
+        if message.key == Some(ApiKey::TXN_OFFSET_COMMIT) && message.message < self.last_commit {
+            return;
+        }
         let previous = if self.first.is_some() && !self.is_deleted { self.offset } else { offset };
         self.has_unseen_step |= self.is_deleted || is_lookup(message) && offset != previous;
         self.is_deleted = false;
@@ -422,6 +435,7 @@ impl Committed {
         self.first.get_or_insert(FirstOffset { offset, message, instance: peers.instance });
         self.last = Some(Sighting {
             time: message.time,
+            confirmed: commit.confirmed,
             message: message.message,
             instance: peers.instance,
             client_port: commit.client_port,
@@ -434,6 +448,7 @@ impl Committed {
             return;
         }
         self.member = commit.member;
+        self.last_commit = message.message;
         let is_worth_citing = self.track.add(Point::new(message.time, offset, end));
         if is_worth_citing || self.requests.count == 0 {
             self.requests.add_reference(message, peers);

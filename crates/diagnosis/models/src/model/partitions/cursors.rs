@@ -48,7 +48,7 @@ pub struct Cursor {
     /// The numbers of the first and the last message that show a position.
     first_message: u64,
     last_message: u64,
-    last_time: Time,
+    pub(super) last_time: Time,
     /// The number of offsets that were left to fetch at the last message.
     pub(super) last_lag: Option<i64>,
     /// The last message was a request.
@@ -120,13 +120,13 @@ impl Cursors {
     }
 
     /// The consumers that were answered since a time, each with the partitions that its fetch session had then.
-    pub(super) fn polling_since(&self, time: Time) -> impl Iterator<Item = (Place, Instance)> {
+    pub(super) fn polling_since(&self, time: Time) -> impl Iterator<Item = (Place, &Cursor)> {
         let is_polling = move |cursor: &Cursor| {
             let Some(polls) = self.polls.get(&cursor.connection) else { return false };
             let is_in_session = cursor.last_message >= polls.full_request && !cursor.is_forgotten;
             is_in_session && !cursor.is_failing && polls.last_response >= time
         };
-        self.all().filter(move |(_, cursor)| is_polling(cursor)).map(|(place, cursor)| (place, cursor.instance))
+        self.all().filter(move |(_, cursor)| is_polling(cursor))
     }
 
     /// Notes which partitions a consumer's Fetch request removes from its session.

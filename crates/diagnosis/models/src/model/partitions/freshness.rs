@@ -2,30 +2,30 @@
 //!
 //! They do if the capture would show a newer one. It has the next commit while the partition's owner talks to its
 //! coordinator in the capture, and the next end while a client keeps asking for it. Beyond that, it takes a capture that has
-//! all clients of the broker.
+//! all clients of the broker. In each case, the coverage must have lost none of these messages since the offset was seen.
 
 use std::net::{IpAddr, SocketAddr};
+use std::ops::Range;
 
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 
 use super::commits::Committed;
+use super::cursors::Cursor;
 use super::partition::Partition;
-use crate::model::{Aspect, Membership, Models, Moment};
+use crate::model::{Aspect, Concern, MemberState, Membership, Models, Moment, Offset, Watched, enclosing};
 use crate::observation::{Instance, Place, Symbol};
 
 /// What happens this near an end of the capture counts as being at that end. It is a margin for the wait of a fetch
 /// (500 ms in Java), and for the lookups of a starting client.
 pub(crate) const EDGE: Duration = Duration::from_seconds(2);
-/// The default of `session.timeout.ms`. A member that is silent for longer may have lost its partitions.
-const MAX_SILENCE: Duration = Duration::from_seconds(45);
 
 /// The offsets that hold at the end of the capture.
 #[derive(Debug, Default)]
 pub(super) struct Freshness {
-    pub ends: HashSet<Place>,
-    pub commits: HashSet<(Symbol, Place)>,
+    pub ends: HashMap<Place, Watched>,
+    pub commits: HashMap<(Symbol, Place), Watched>,
     /// The groups that still have members. The offsets of any other can be reset or deleted.
     pub active_groups: HashSet<Symbol>,
     /// The topics in which each group may have offsets in partitions for which the capture has none.
@@ -40,13 +40,30 @@ struct Sight<'m> {
     /// The brokers at which it has all clients, as far as their addresses tell.
     whole_brokers: HashSet<SocketAddr>,
     /// The consumers that still ask for each partition.
-    polling: HashMap<Place, HashSet<Instance>>,
+    polling: HashMap<Place, Vec<&'m Cursor>>,
+    pollers: HashSet<(Instance, Place)>,
+    /// The writes to topics whose name and id the capture doesn't link.
+    unlinked_writes: HashMap<UnlinkedLog, UnlinkedWrites>,
     /// The member that had each partition last, unless a later assignment took it away.
     owners: HashMap<(Symbol, Place), &'m Membership>,
     /// The highest number of a partition in each topic.
     last_partitions: HashMap<Symbol, i64>,
     /// The topics whose logs grew without a captured write.
     written_unseen: HashSet<Symbol>,
+}
+
+/// What a partition that is known by name only has in common with itself under its id, and the other way round.
+#[derive(PartialEq, Eq, Hash)]
+struct UnlinkedLog {
+    broker: SocketAddr,
+    partition: i64,
+    has_name: bool,
+}
+
+/// The offsets that brokers have acknowledged in such logs, and when they last did.
+struct UnlinkedWrites {
+    offsets: Range<Offset>,
+    last: Time,
 }
 
 /// What the capture has of one group.
@@ -80,9 +97,12 @@ impl<'m> Sight<'m> {
     fn new(models: &'m Models) -> Self {
         let last_packet = if models.coverage.has_range() { None } else { models.coverage.last_packet() };
         let end = models.end.max(last_packet.unwrap_or(models.end));
-        let mut polling = HashMap::<Place, HashSet<Instance>>::default();
-        for ((topic, number), consumer) in models.partitions.cursors.polling_since(end - EDGE) {
-            polling.entry((models.names.united(topic), number)).or_default().insert(consumer);
+        let mut polling = HashMap::<Place, Vec<&Cursor>>::default();
+        let mut pollers = HashSet::default();
+        for ((topic, number), cursor) in models.partitions.cursors.polling_since(end - EDGE) {
+            let place = (models.names.united(topic), number);
+            polling.entry(place).or_default().push(cursor);
+            pollers.insert((cursor.instance, place));
         }
         let mut written_unseen = HashSet::default();
         for (&(topic, _), partition) in models.partitions.partitions.rows() {
@@ -95,6 +115,8 @@ impl<'m> Sight<'m> {
             end,
             whole_brokers: whole_brokers(models),
             polling,
+            pollers,
+            unlinked_writes: unlinked_writes(models),
             owners: owners(models),
             last_partitions: last_partitions(models),
             written_unseen,
@@ -105,9 +127,7 @@ impl<'m> Sight<'m> {
         let mut freshness = Freshness { active_groups: self.active_groups(), ..Freshness::default() };
         let partitions = &self.models.partitions;
         for (&place, partition) in partitions.partitions.rows() {
-            if self.has_final_end(place, partition) {
-                freshness.ends.insert(place);
-            }
+            freshness.ends.extend(self.final_end(place, partition).map(|watched| (place, watched)));
         }
         let mut whole_groups = HashSet::default();
         for (name, group) in self.groups() {
@@ -116,20 +136,34 @@ impl<'m> Sight<'m> {
             if has_coordinator && !has_other_members && self.is_watched_to_end(group.last_contact) {
                 whole_groups.insert(name);
             }
+            let has_all_commits = has_coordinator && self.has_all_commits(name);
             for (&topic, seen) in &group.topics {
-                if !self.has_all_offsets(topic, seen, has_coordinator) {
+                if !self.has_all_offsets(topic, seen, has_all_commits) {
                     freshness.partly_seen_topics.entry(name).or_default().insert(topic);
                 }
             }
         }
         for (&(group, place), committed) in partitions.commits.all.rows() {
-            if whole_groups.contains(&group) && !self.commits_elsewhere(group, place)
-                || self.has_committer(group, place, committed)
+            let would_show = whole_groups.contains(&group) && !self.commits_elsewhere(group, place)
+                || self.has_committer(group, place, committed);
+            if would_show
+                && let Some(last) = committed.last
+                && let Some(watched) = self.models.watched_after(Concern::Commits(group), last.confirmed)
             {
-                freshness.commits.insert((group, place));
+                freshness.commits.insert((group, place), watched);
+            }
+        }
+        for &(group, place @ (topic, _)) in self.owners.keys() {
+            // All commits in a topic may be among the lost ones.
+            if partitions.commits.get(group, place).is_none() && !self.has_all_commits(group) {
+                freshness.partly_seen_topics.entry(group).or_default().insert(topic);
             }
         }
         freshness
+    }
+
+    fn has_all_commits(&self, group: Symbol) -> bool {
+        self.models.watched_after(Concern::Commits(group), Time::MIN).is_some()
     }
 
     fn is_at_end(&self, time: Time) -> bool {
@@ -158,24 +192,38 @@ impl<'m> Sight<'m> {
     }
 
     fn is_polling(&self, consumer: Instance, place: Place) -> bool {
-        self.polling.get(&place).is_some_and(|consumers| consumers.contains(&consumer))
+        self.pollers.contains(&(consumer, place))
     }
 }
 
 /// The ends of logs.
 impl Sight<'_> {
-    fn has_final_end(&self, place: Place, partition: &Partition) -> bool {
+    /// The proof that the last known end of a log still holds.
+    fn final_end(&self, place: Place, partition: &Partition) -> Option<Watched> {
+        let reported = partition.reported;
+        let fetches_on = |connection| self.models.watched_after(Concern::Fetches(connection), reported.time);
+        // A fetch session only names a partition if something has changed.
+        let consumers = self.polling.get(&place).into_iter().flatten().map(|cursor| cursor.connection);
+        if let Some(watched) = consumers.chain(self.polling_follower(partition)).find_map(fetches_on) {
+            return Some(watched);
+        }
+        let broker = self.models.connections.get(reported.connection).map(|connection| connection.broker);
+        let writes = self.models.watched_after(Concern::Writes(broker.or(partition.broker)?), reported.time);
+        if self.is_at_end(reported.time) {
+            return writes.and(fetches_on(reported.connection));
+        }
+        if self.has_all_writes(place, partition) { writes } else { None }
+    }
+
+    /// The connection of a follower that still asks for a partition.
+    fn polling_follower(&self, partition: &Partition) -> Option<u64> {
         let is_replicated = partition.carried.replicated
             && !partition.has_moved()
             && self.is_at_end(self.models.partitions.last_replication);
-        // A fetch session only names a partition if something has changed.
-        self.is_at_end(partition.reported.time)
-            || self.polling.contains_key(&place)
-            || is_replicated
-            || self.has_all_writes(place, partition)
+        if is_replicated { partition.follower_connection } else { None }
     }
 
-    /// Whether the capture would have any later write to a partition.
+    /// Whether any later write to a partition would pass the capture, and be recognized.
     fn has_all_writes(&self, place @ (topic, _): Place, partition: &Partition) -> bool {
         let reported = partition.reported;
         self.is_at_whole_broker(reported)
@@ -183,6 +231,16 @@ impl Sight<'_> {
             && !self.has_new_leader(place, partition)
             && !self.written_unseen.contains(&topic)
             && !partition.may_grow_unseen()
+            && !self.may_be_written_unlinked(place, partition)
+    }
+
+    /// Whether later writes under a topic's id may have gone to a partition that is only known by name, or the other way round.
+    fn may_be_written_unlinked(&self, place: Place, partition: &Partition) -> bool {
+        let Some(own) = UnlinkedLog::of(self.models, place, partition) else { return false };
+        let Some(writes) = self.unlinked_writes.get(&UnlinkedLog { has_name: !own.has_name, ..own }) else {
+            return false;
+        };
+        writes.last > partition.reported.time && partition.end().is_some_and(|end| writes.offsets.contains(&end))
     }
 
     fn has_new_leader(&self, place: Place, partition: &Partition) -> bool {
@@ -248,11 +306,11 @@ impl Sight<'_> {
         group.topics.iter().any(|(topic, seen)| seen.has_members && seen.with_owner < self.size(*topic))
     }
 
-    /// Without its size, a topic may have further partitions, whose commits only the coordinator gets.
-    fn has_all_offsets(&self, topic: Symbol, seen: &TopicSight, has_coordinator: bool) -> bool {
+    /// Without its size, a topic may have further partitions, which only all commits of the group would show.
+    fn has_all_offsets(&self, topic: Symbol, seen: &TopicSight, has_all_commits: bool) -> bool {
         let leadership = self.models.nodes.leadership((topic, 0));
         let has_size = leadership.is_some_and(|leadership| !leadership.replicas().is_empty());
-        (has_size || has_coordinator) && seen.with_offset >= self.size(topic)
+        (has_size || has_all_commits) && seen.with_offset >= self.size(topic)
     }
 
     /// Whether the client that would commit next is still in touch with the coordinator.
@@ -269,20 +327,47 @@ impl Sight<'_> {
         committed.member.is_none() && is_consumer && self.is_connected(last.moment())
     }
 
+    /// Whether a member is in touch with its coordinator, or was until the last moments.
     fn is_present(&self, member: &Membership) -> bool {
-        let left = member.left.map(|leave| leave.request.time);
-        if left.is_some_and(|time| !self.is_at_end(time)) || member.removed.is_some() {
-            return false;
-        }
-        self.end - member.last_contact.time <= MAX_SILENCE && self.is_connected(member.last_contact)
+        let has_stayed = match self.models.member_state(member) {
+            Some(MemberState::Active) => true,
+            Some(MemberState::Left(leave)) => self.is_at_end(leave.request.time),
+            Some(MemberState::Disconnected(close)) => self.is_at_end(close.time),
+            Some(MemberState::Removed(_)) | None => false,
+        };
+        has_stayed && self.is_connected(member.last_contact)
     }
 
     /// A member that goes on fetching without its connection to the coordinator has found another one.
     fn commits_elsewhere(&self, group: Symbol, place: Place) -> bool {
         self.owners.get(&(group, place)).is_some_and(|owner| {
-            owner.left.is_none() && !self.is_connected(owner.last_contact) && self.is_polling(owner.instance, place)
+            !owner.has_left() && !self.is_connected(owner.last_contact) && self.is_polling(owner.instance, place)
         })
     }
+}
+
+impl UnlinkedLog {
+    fn of(models: &Models, (topic, number): Place, partition: &Partition) -> Option<Self> {
+        let has_name = models.names.generation(topic).is_some();
+        if has_name && models.names.topic_id(topic).is_some() {
+            return None;
+        }
+        Some(Self { broker: partition.broker?, partition: number, has_name })
+    }
+}
+
+fn unlinked_writes(models: &Models) -> HashMap<UnlinkedLog, UnlinkedWrites> {
+    let mut all = HashMap::<UnlinkedLog, UnlinkedWrites>::default();
+    for (&place, partition) in models.partitions.partitions.rows() {
+        let Some((first, end)) = partition.first_acknowledged.zip(partition.acknowledged) else { continue };
+        let Some(log) = UnlinkedLog::of(models, place, partition) else { continue };
+        // Markers may lie between the end of the log and the first record.
+        let offsets = if partition.carried.transactional { Offset::ZERO..end } else { first..end };
+        let last = partition.reported.time;
+        let writes = all.entry(log).or_insert(UnlinkedWrites { offsets: offsets.clone(), last });
+        *writes = UnlinkedWrites { offsets: enclosing(&writes.offsets, &offsets), last: last.max(writes.last) };
+    }
+    all
 }
 
 impl GroupSight {
@@ -316,7 +401,7 @@ fn owners(models: &Models) -> HashMap<(Symbol, Place), &Membership> {
     let Models { groups, names, partitions, .. } = models;
     let mut owners = HashMap::default();
     let mut with_unnamed_topics = HashSet::default();
-    for (owner, place @ (topic, _)) in groups.last_owners(names) {
+    for (owner, place @ (topic, _)) in models.last_owners() {
         owners.insert((owner.group, place), owner);
         if names.generation(topic).is_none() {
             with_unnamed_topics.insert((owner.group, owner.member));
@@ -324,7 +409,7 @@ fn owners(models: &Models) -> HashMap<(Symbol, Place), &Membership> {
     }
     for (&(group, place), committed) in partitions.commits.all.rows() {
         if let Some(member) = committed.member.and_then(|id| groups.membership(group, id))
-            && (member.assigned.is_none() || with_unnamed_topics.contains(&(group, member.member)))
+            && (models.assignment(member).is_none() || with_unnamed_topics.contains(&(group, member.member)))
         {
             owners.entry((group, place)).or_insert(member);
         }

@@ -11,7 +11,7 @@ use kafkascope_base::measured::{Bound, Measured};
 use super::Partitions;
 use super::cursors::Cursor;
 use crate::model::common::Offset;
-use crate::model::coverage::Coverage;
+use crate::model::{Concern, Coverage, Models, Watched};
 use crate::observation::{Place, Symbol};
 
 /// By how much the capture of a partition may outlast that of its commits, before rules stop relying on these. Files never
@@ -73,24 +73,29 @@ impl Partitions {
         if self.has_last_commit(group, place) {
             return Some(self.up_to_end(place, lag));
         }
-        let is_upper_bound = self.freshness.active_groups.contains(&group) && self.freshness.ends.contains(&place);
+        let is_active = self.freshness.active_groups.contains(&group);
         // No lag is below 0, whatever has happened since.
-        match (lag, is_upper_bound) {
-            (0, true) => Some(Measured::exact(0)),
-            (0, false) => Some(Measured::at_least(0)),
-            (_, true) => Some(Measured::at_most(lag)),
-            (_, false) => None,
+        match (lag, self.final_end(place)) {
+            (0, Some(watched)) if is_active => Some(watched.exact(0)),
+            (0, _) => Some(Measured::at_least(0)),
+            (_, Some(_)) if is_active => Some(Measured::at_most(lag)),
+            _ => None,
         }
     }
 
     /// Whether the capture would show if a group had committed another offset before its end.
     pub(crate) fn has_last_commit(&self, group: Symbol, place: Place) -> bool {
-        self.freshness.commits.contains(&(group, place))
+        self.freshness.commits.contains_key(&(group, place))
+    }
+
+    /// The proof that the last known end of a log still holds when the capture ends.
+    pub(crate) fn final_end(&self, place: Place) -> Option<Watched> {
+        self.freshness.ends.get(&place).copied()
     }
 
     /// Marks a number of offsets that reaches to the last known end of a log.
     fn up_to_end(&self, place: Place, offsets: u64) -> Measured<u64> {
-        if self.freshness.ends.contains(&place) { Measured::exact(offsets) } else { Measured::at_least(offsets) }
+        self.final_end(place).map_or(Measured::at_least(offsets), |watched| watched.exact(offsets))
     }
 
     /// The lag of each group in each selected partition in which it has an offset.
@@ -140,37 +145,6 @@ impl Partitions {
         }
     }
 
-    /// The consumer with the largest fetch lag, and that lag.
-    pub fn slowest_reader(
-        &self,
-        place: Place,
-        cursors: &[&Cursor],
-        consumers: Consumers,
-    ) -> Option<(Cursor, Measured<u64>)> {
-        let lags = cursors.iter().filter_map(|&cursor| Some((*cursor, self.fetch_lag(place, cursor, consumers)?)));
-        lags.max_by_key(|(_, lag)| lag.value)
-    }
-
-    fn fetch_lag(&self, place: Place, cursor: &Cursor, consumers: Consumers) -> Option<Measured<u64>> {
-        let partition = self.get(place)?;
-        if cursor.is_failing {
-            return None;
-        }
-        let closed = self.closed_connections.get(&cursor.connection).copied();
-        let circled = cursor.history.position_in_circle(closed.unwrap_or(self.last_fetch)).map(Offset::new);
-        let is_at_end = partition.lag(cursor.position) == Some(0);
-        let has_finished = circled.is_none() && !is_at_end && cursor.has_finished(partition);
-        let has_left = closed.is_some() || has_finished;
-        if has_left && consumers == Consumers::Present {
-            return None;
-        }
-        if has_left && circled.is_none() {
-            return Some(Measured::exact(cursor.last_lag?.unsigned_abs()));
-        }
-        let lag = partition.lag(circled.unwrap_or(cursor.position))?;
-        Some(self.up_to_end(place, lag.unsigned_abs()))
-    }
-
     /// Marks the commits that may have gone on unseen: their files end before those of their partitions, or the group has
     /// moved to another coordinator.
     pub(super) fn expire_commits(&mut self, coverage: &Coverage) {
@@ -183,5 +157,40 @@ impl Partitions {
             let unseen_since = end_of_file.into_iter().chain(resignation).min();
             committed.is_outdated = unseen_since.is_some_and(|time| partition.reported.time - time > MAX_COMMIT_AGE);
         }
+    }
+}
+
+impl Models {
+    /// The consumer with the largest fetch lag, and that lag.
+    pub fn slowest_reader(
+        &self,
+        place: Place,
+        cursors: &[&Cursor],
+        consumers: Consumers,
+    ) -> Option<(Cursor, Measured<u64>)> {
+        let lags = cursors.iter().filter_map(|&cursor| Some((*cursor, self.fetch_lag(place, cursor, consumers)?)));
+        lags.max_by_key(|(_, lag)| lag.value)
+    }
+
+    fn fetch_lag(&self, place: Place, cursor: &Cursor, consumers: Consumers) -> Option<Measured<u64>> {
+        let partitions = &self.partitions;
+        let partition = partitions.get(place)?;
+        let watched = self.watched_after(Concern::Fetches(cursor.connection), cursor.last_time)?;
+        if cursor.is_failing {
+            return None;
+        }
+        let closed = partitions.closed_connections.get(&cursor.connection).copied();
+        let circled = cursor.history.position_in_circle(closed.unwrap_or(partitions.last_fetch)).map(Offset::new);
+        let is_at_end = partition.lag(cursor.position) == Some(0);
+        let has_finished = circled.is_none() && !is_at_end && cursor.has_finished(partition);
+        let has_left = closed.is_some() || has_finished;
+        if has_left && consumers == Consumers::Present {
+            return None;
+        }
+        if has_left && circled.is_none() {
+            return Some(watched.exact(cursor.last_lag?.unsigned_abs()));
+        }
+        let lag = partition.lag(circled.unwrap_or(cursor.position))?;
+        Some(partitions.up_to_end(place, lag.unsigned_abs()))
     }
 }

@@ -6,6 +6,7 @@
 
 use std::cmp::max_by_key;
 use std::net::SocketAddr;
+use std::ops::Range;
 
 use kafkascope_base::duration::Duration;
 use kafkascope_base::spread::Spread;
@@ -44,6 +45,8 @@ pub struct Partition {
     /// The addresses that last served clients and followers. One broker may have different listeners for them.
     client_listener: Option<SocketAddr>,
     follower_listener: Option<SocketAddr>,
+    /// The connection of the follower that it was last served to.
+    pub(crate) follower_connection: Option<u64>,
     /// The offsets that a broker has reported last.
     pub high_watermark: Option<Offset>,
     pub last_stable_offset: Option<Offset>,
@@ -57,7 +60,7 @@ pub struct Partition {
     /// sync.
     watermark_held: Option<Time>,
     /// The last response with one of its ends.
-    pub(super) reported: Moment,
+    pub(crate) reported: Moment,
     /// Its high watermark was seen to move.
     pub(super) has_grown: bool,
     /// [`Partition::end`] over time. Statistics leave it empty.
@@ -152,7 +155,9 @@ impl Partition {
         if is_leader {
             self.leader = Some(response.broker);
         }
-        self.reported = Moment::of(response);
+        if response.is_replication {
+            self.follower_connection = Some(response.connection);
+        }
         let listener = if response.is_replication { &mut self.follower_listener } else { &mut self.client_listener };
         self.has_other_server |= listener.is_some_and(|known| known != response.broker);
         *listener = Some(response.broker);
@@ -179,8 +184,10 @@ impl Partition {
     }
 
     /// Records are replicated if they were sent with `acks=all`: the high watermark passes them before they are acknowledged.
-    pub(super) fn acknowledge(&mut self, response: &Observation<'_>, end: Offset, is_replicated: bool) {
-        let time = response.time;
+    pub(super) fn acknowledge(&mut self, response: &Observation<'_>, offsets: Range<Offset>, is_replicated: bool) {
+        let (time, end) = (response.time, offsets.end);
+        self.reported = Moment::of(response);
+        self.first_acknowledged = Some(self.first_acknowledged.map_or(offsets.start, |first| first.min(offsets.start)));
         // A new leader may have a shorter log.
         if self.acknowledged_by.replace(response.broker) != Some(response.broker) {
             self.acknowledged = None;
@@ -212,7 +219,6 @@ impl Partition {
 
     /// Notes where the log ended before a write, unless an earlier end is known.
     pub(super) fn track_initial_end(&mut self, time: Time, end: Offset) {
-        self.first_acknowledged = self.first_acknowledged.into_iter().chain([end]).min();
         if self.ends.first().is_none() {
             self.ends.add(Point::new(time, end, None));
         }
@@ -231,6 +237,7 @@ impl Partition {
         self.is_fenced = later.is_fenced;
         self.has_failed_fetches |= later.has_failed_fetches;
         self.leader = later.leader.or(self.leader);
+        self.follower_connection = later.follower_connection.or(self.follower_connection);
         self.served.absorb(&later.served);
         self.markers.absorb(&later.markers);
         self.watermark_held = self.watermark_held.max(later.watermark_held);

@@ -66,7 +66,7 @@ impl Writes {
         let is_captured_since = |moment| coverage.between(moment, request, Aspect::Messages).is_some();
         let mut new_batches = Vec::new();
         for (row, place @ (topic, _)) in request.partitions() {
-            if request.lacks_records {
+            if request.lacks_records || !request.is_decoded && row.carried().is_none() {
                 // It still shows who writes to the partition.
                 self.streams.entry((request.instance(), place));
                 continue;
@@ -194,6 +194,7 @@ impl Writes {
                 if has_new_offsets && !is_deduplicated && !is_idempotent_retry { attempt.log_end } else { None };
             log.append(response, answer, base_offset..base_offset + i64::from(attempt.records), log_end);
             log.start = log.start.max(answer.int(Field::LogStartOffset).map(Offset::new));
+            stream.expect_after_late_answer(&mut attempt, response.time, &mut self.frames);
             stream.keep_acknowledged(position, attempt);
         }
     }

@@ -36,6 +36,11 @@ pub struct JournalEntry {
     pub first: Reference,
     /// It began with that request: the capture has its coordinator and the end of the transaction before.
     pub has_start: bool,
+    /// The times of the messages that showed the end of the transaction before, and its own or else its last request.
+    pub(crate) previous_end: Time,
+    pub(crate) last: Time,
+    /// No other transaction has its epoch, because its end has bumped that (KIP-890).
+    pub(crate) has_own_epoch: bool,
     pub places: BTreeSet<Place>,
     /// Records that brokers have acknowledged.
     pub records: u64,
@@ -130,6 +135,7 @@ impl Journal {
         request: &Observation<'_>,
         producer: Option<ProducerEpoch>,
         has_start: bool,
+        previous_end: Time,
     ) -> Option<usize> {
         let position = self.entries.len();
         if !self.is_kept || position >= MAX_ENTRIES {
@@ -141,6 +147,9 @@ impl Journal {
             producer,
             first: request.reference(),
             has_start,
+            previous_end,
+            last: request.time,
+            has_own_epoch: bumps_epoch(request),
             places: BTreeSet::new(),
             records: 0,
             open_time: None,
@@ -159,6 +168,7 @@ impl Journal {
     ) {
         let Some(entry) = position.and_then(|position| self.entries.get_mut(position)) else { return };
         entry.is_selected |= request.is_match || response.is_some_and(|response| response.is_match);
+        entry.last = entry.last.max(request.time);
         let errors = response.into_iter().flat_map(|response| response.rows_with(Field::Error));
         let failed: HashSet<Place> = errors.filter_map(|(row, _)| row.place()).collect();
 
@@ -181,13 +191,11 @@ impl Journal {
         let Some(entry) = self.entry(transaction.entry) else { return };
         entry.is_selected |= message.is_match && message.key == Some(ApiKey::END_TXN);
         entry.outcome = transaction.outcome;
-        match transaction.outcome {
-            None => {}
-            // The response may be an error, because a successor has aborted the transaction before.
-            Some(TransactionOutcome::Unconfirmed) => {
-                entry.open_time = Some(OpenTime { least: transaction.requests.duration(), ..open_time });
-            }
-            Some(_) => entry.open_time = Some(open_time),
+        let epoch = entry.producer.map(|producer| producer.epoch);
+        entry.has_own_epoch = bumps_epoch(message) && message.top().int(Field::ProducerEpoch) == epoch;
+        (_, entry.last) = transaction.period();
+        if transaction.outcome.is_some() {
+            entry.open_time = Some(open_time);
         }
     }
 
@@ -213,4 +221,9 @@ impl Journal {
     fn entry(&mut self, position: Option<usize>) -> Option<&mut JournalEntry> {
         self.entries.get_mut(position?)
     }
+}
+
+/// Whether a request ends a transaction in a way that gives its producer a new epoch.
+fn bumps_epoch(request: &Observation<'_>) -> bool {
+    request.key == Some(ApiKey::END_TXN) && request.version >= 5
 }

@@ -5,7 +5,7 @@ use kafkascope_base::duration::Duration;
 use kafkascope_base::measured::Measured;
 use kafkascope_base::time::Time;
 
-use crate::model::{Silence, Tally};
+use crate::model::{Silence, Tally, Watched};
 use crate::observation::{Field, Instance, Observation, Row, Symbol};
 
 const MAX_TOPICS: usize = 16;
@@ -24,6 +24,8 @@ pub struct Transaction {
     pub timeout: Option<Duration>,
     /// The capture has its coordinator, and the end of the transaction before.
     pub(crate) has_start: bool,
+    /// The time of the message that showed that end.
+    pub(crate) previous_end: Time,
     /// Its position in the journal.
     pub(crate) entry: Option<usize>,
     pub(super) producer: Option<ProducerEpoch>,
@@ -83,12 +85,12 @@ pub struct OpenTime {
 }
 
 impl OpenTime {
-    /// Its duration. Unless the capture `has_start` of the transaction, only a lower bound is known.
-    pub fn duration(self, has_start: bool) -> Measured<Duration> {
-        match self.most {
-            Some(most) if has_start && most == self.least => Measured::exact(most),
-            Some(most) if has_start => Measured::at_most(most),
-            _ => Measured::at_least(self.least),
+    /// Its duration. Unless the capture has `watched` the start of the transaction, only a lower bound is known.
+    pub fn duration(self, watched: Option<Watched>) -> Measured<Duration> {
+        match self.most.zip(watched) {
+            Some((most, watched)) if most == self.least => watched.exact(most),
+            Some((most, _)) => Measured::at_most(most),
+            None => Measured::at_least(self.least),
         }
     }
 
@@ -128,6 +130,10 @@ impl Transaction {
             TransactionEnd::Before(end) => {
                 OpenTime { least: active, most: Some(self.age_at(end)), has_timed_out: false }
             }
+            // The response may have been an error, because a successor had aborted the transaction long before.
+            TransactionEnd::After(_) if self.outcome == Some(TransactionOutcome::Unconfirmed) => {
+                return OpenTime { least: active, most: None, has_timed_out: false };
+            }
             TransactionEnd::After(time) => OpenTime { least: self.age_at(time), most: None, has_timed_out: false },
         };
         match self.timeout {
@@ -136,6 +142,20 @@ impl Transaction {
                 OpenTime { least: timeout.max(active), has_timed_out: true, ..known }
             }
             _ => known,
+        }
+    }
+
+    /// From its first request to the message that shows its end, or else to its last request.
+    pub(crate) fn period(&self) -> (Time, Time) {
+        let (first, last) = self.requests.times.unwrap_or_default();
+        match self.end {
+            None | Some(TransactionEnd::Unseen) => (first, last),
+            Some(
+                TransactionEnd::At(end)
+                | TransactionEnd::AtOrTimeout(end)
+                | TransactionEnd::Before(end)
+                | TransactionEnd::After(end),
+            ) => (first, end),
         }
     }
 

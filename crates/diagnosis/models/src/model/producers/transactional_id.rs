@@ -6,6 +6,7 @@
 use arrayvec::ArrayVec;
 use foldhash::HashSet;
 use kafkascope_base::duration::Duration;
+use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::{
     CONCURRENT_TRANSACTIONS, INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE, NOT_COORDINATOR,
@@ -16,8 +17,8 @@ use super::endings::{Ending, Sign, is_commit};
 use super::journal::Journal;
 use super::transaction::TransactionOutcome::{self, Aborted, Committed, Unconfirmed};
 use super::transaction::{Ender, ProducerEpoch, Transaction, TransactionEnd};
-use crate::model::{Aspect, Connections, Coverage, Moment, Tally, Watched};
-use crate::observation::{Field, Instance, Observation, Place};
+use crate::model::{Aspect, Concern, Coverage, Models, Moment, Tally, Watched};
+use crate::observation::{Field, Instance, Observation, Place, Symbol};
 
 /// Only this many of a producer's latest connections are checked for gaps.
 const MAX_CONNECTIONS: usize = 8;
@@ -45,6 +46,8 @@ pub struct TransactionalId {
     has_coordinator_moved: bool,
     /// A request that ends the open transaction is under way. Its markers may come before its response.
     is_ending: bool,
+    /// The last EndTxn request, until its exchange is complete.
+    unanswered_end: Option<Moment>,
 }
 
 /// The transaction that has ended last.
@@ -52,6 +55,7 @@ pub struct TransactionalId {
 struct PreviousTransaction {
     /// The number of the message that ended it; 0 if no end was captured yet.
     end_message: u64,
+    end_time: Time,
     producer: Option<ProducerEpoch>,
     /// Its position in the journal.
     entry: Option<usize>,
@@ -161,9 +165,18 @@ impl TransactionalId {
         self.last_at_coordinator.is_some()
     }
 
-    /// The time in which the end of the open transaction would have been captured.
-    pub fn watched(&self, coverage: &Coverage, connections: &Connections) -> Option<Watched> {
-        coverage.since(self.last_at_coordinator?, connections, Aspect::Requests)
+    /// The time in which the end of the open transaction would have been captured. `name` is the transactional id.
+    pub fn watched(&self, name: Symbol, models: &Models) -> Option<Watched> {
+        let open = self.open.as_ref()?;
+        let (began, _) = open.period();
+        if open.timeout.is_some() {
+            models.watched_after(Concern::Outcome(name), began)?;
+        } else {
+            // The timeout may have been lost with the registration, and so may the marker that the timeout has led to.
+            models.watched_after(Concern::Outcome(name), self.previous.end_time)?;
+            models.watched_after(Concern::Markers, began)?;
+        }
+        models.coverage.since(self.last_at_coordinator?, &models.connections, Aspect::Requests)
     }
 
     /// The producer that has taken the id over from the one with this epoch.
@@ -181,6 +194,9 @@ impl TransactionalId {
     /// Adds a request as soon as it is seen.
     pub(super) fn request(&mut self, request: &Observation<'_>, coverage: &Coverage) {
         self.is_ending |= ends_transaction(request);
+        if request.key == Some(ApiKey::END_TXN) {
+            self.unanswered_end = Some(Moment::of(request));
+        }
         let previous = match self.last_requests.iter().position(|last| last.connection == request.connection) {
             Some(position) => self.last_requests.remove(position),
             // On a new connection, only a gap right before the request counts.
@@ -200,6 +216,7 @@ impl TransactionalId {
     pub(super) fn call(&mut self, call: &Call<'_, '_>, coverage: &Coverage, journal: &mut Journal) -> Effect {
         let request = call.request;
         self.is_ending &= !ends_transaction(request);
+        self.unanswered_end.take_if(|end| end.message == request.index);
         if call.is_to_coordinator() && call.refusal.is_none() {
             self.reach_coordinator(request, coverage);
         }
@@ -351,13 +368,14 @@ impl TransactionalId {
             Some(_) => Aborted(Some(Ender::Producer)),
         };
         let has_start = self.is_captured_since_last_end(request, coverage);
+        let previous_end = self.previous.end_time;
         if self.close(Closing { end, outcome: Some(outcome), is_cited: true }, request, journal) {
             return;
         }
         // The transaction's records went to other brokers or were sent before the capture, unless this is a retry.
         if self.previous.producer < call.producer {
             self.previous.producer = call.producer;
-            self.previous.entry = journal.begin(request, call.producer, has_start);
+            self.previous.entry = journal.begin(request, call.producer, has_start, previous_end);
         }
         if self.previous.producer == call.producer {
             journal.confirm(self.previous.entry, outcome);
@@ -391,6 +409,12 @@ impl TransactionalId {
     /// Adds a request to the open transaction, or begins one with it.
     fn extend(&mut self, call: &Call<'_, '_>, coverage: &Coverage, journal: &mut Journal) {
         let request = call.request;
+        // A producer only goes on when its EndTxn is answered, so the capture has lost that response.
+        if let Some(end) = self.unanswered_end.take_if(|end| end.message < request.index) {
+            let closing = Closing { end: TransactionEnd::After(end.time), outcome: Some(Unconfirmed), is_cited: false };
+            self.close(closing, request, journal);
+            (self.previous.end_time, self.is_ending) = (end.time, false);
+        }
         let has_newer_epoch = self.open_producer().is_some_and(|known| Some(known) < call.producer);
         if has_newer_epoch {
             self.close(Closing { end: TransactionEnd::Unseen, outcome: None, is_cited: false }, request, journal);
@@ -422,7 +446,8 @@ impl TransactionalId {
             reconnection: None,
             timeout: self.timeout,
             has_start,
-            entry: journal.begin(call.request, call.producer, has_start),
+            previous_end: self.previous.end_time,
+            entry: journal.begin(call.request, call.producer, has_start, self.previous.end_time),
             producer: call.producer,
             end: None,
         });
@@ -438,7 +463,9 @@ impl TransactionalId {
 
     /// Ends the transaction that was open at the time of a message. Returns whether there was one.
     fn close(&mut self, closing: Closing, message: &Observation<'_>, journal: &mut Journal) -> bool {
-        self.previous.end_message = self.previous.end_message.max(message.index);
+        if message.index > self.previous.end_message {
+            (self.previous.end_message, self.previous.end_time) = (message.index, message.time);
+        }
         let Some(mut ended) = self.open.take_if(|open| open.began_before(message)) else { return false };
         self.previous.producer = ended.producer;
         self.previous.entry = ended.entry;

@@ -25,7 +25,7 @@ const DELETIONS: [ApiKey; 3] = [ApiKey(20), ApiKey(42), ApiKey(47)];
 
 #[derive(Debug, Default)]
 pub(super) struct AcknowledgedCommits {
-    latest: Recent<(Symbol, Place), Commit, { 1 << 14 }>,
+    latest: Recent<(Symbol, Place), Commit>,
     /// The first expired commit of each group.
     pub expired: SmallTable<Symbol, Option<Expiry>>,
 }

@@ -18,13 +18,12 @@ use super::uptimes::Uptimes;
 use crate::model::{Nodes, Progress};
 use crate::observation::{Field, Observation, Symbols};
 
-const MAX_CONNECTIONS: usize = 1 << 13;
 /// Brokers close a connection at once, or after `connection.failed.authentication.delay.ms`.
 const MAX_CLOSE: Duration = Duration::from_seconds(2);
 
 #[derive(Debug, Default)]
 pub(super) struct Sessions {
-    open: Recent<u64, Box<Session>, MAX_CONNECTIONS>,
+    open: Recent<u64, Box<Session>>,
     closes: Closes,
     rounds: Rounds,
     pub uptimes: Uptimes,

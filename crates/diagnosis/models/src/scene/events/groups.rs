@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::draft::{Draft, as_user};
-use crate::model::{Models, Offset, Subject};
+use crate::model::{MemberState, Models, Offset, Subject};
 use crate::observation::{EventType, Place, Reference};
 use crate::scene::{Description, Ordered, Profile};
 
@@ -89,7 +89,7 @@ fn commits_like_consumer(client: &Profile<'_>) -> bool {
 }
 
 fn add_memberships(draft: &mut Draft<'_>) {
-    let Models { names, groups, connections, .. } = draft.models;
+    let models @ Models { names, groups, .. } = draft.models;
     for membership in groups.memberships() {
         let subject = Subject::of(membership.instance).group(membership.group);
         let group = format!("group {}", names.quoted(membership.group));
@@ -97,17 +97,24 @@ fn add_memberships(draft: &mut Draft<'_>) {
             let text = format!("joined {group} in generation {}", join.generation);
             draft.add(join.response, EventType::Joined, subject, text);
         }
-        if let Some(leave) = &membership.left {
-            let reason =
-                leave.reason.map(|reason| format!(" with the reason {}", names.quoted(reason))).unwrap_or_default();
-            draft.add(leave.request, EventType::Left, subject, format!("left {group}{reason}"));
-        }
-        if let Some(response) = membership.removed {
-            draft.add(response, EventType::Removed, subject, format!("was removed from {group}")).is_notable = true;
-        }
-        if let Some(close) = membership.abandoned(connections) {
-            // This isn't notable: static members and Kafka Streams do it on purpose.
-            draft.add(close, EventType::Abandoned, subject, format!("disconnected without leaving {group}"));
+        match models.member_state(membership) {
+            Some(MemberState::Left(leave)) => {
+                let reason = leave.reason.map(|reason| format!(" with the reason {}", names.quoted(reason)));
+                draft.add(
+                    leave.request,
+                    EventType::Left,
+                    subject,
+                    format!("left {group}{}", reason.unwrap_or_default()),
+                );
+            }
+            Some(MemberState::Removed(Some(response))) => {
+                draft.add(response, EventType::Removed, subject, format!("was removed from {group}")).is_notable = true;
+            }
+            Some(MemberState::Disconnected(close)) => {
+                // This isn't notable: static members and Kafka Streams do it on purpose.
+                draft.add(close, EventType::Abandoned, subject, format!("disconnected without leaving {group}"));
+            }
+            Some(MemberState::Active | MemberState::Removed(None)) | None => {}
         }
     }
 }

@@ -132,7 +132,7 @@ fn outflows<'a>(
             };
             let mut progress = Progress::new(description, inflow, reader);
             progress.stall = stalls.find(&progress, inflow);
-            progress.add_lags(inflow);
+            progress.add_lags(description.models, inflow);
             outflows.entry(key).or_default().add(progress);
         }
     }

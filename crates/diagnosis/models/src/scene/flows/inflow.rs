@@ -3,6 +3,7 @@
 //! There are two lower bounds: the records that producers in the capture have sent, and the difference between the first and
 //! the last known end of the log. The larger one counts.
 
+use std::iter;
 use std::net::SocketAddr;
 use std::ops::Range;
 
@@ -10,7 +11,7 @@ use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 
 use super::periods::{Period, hull, per_second};
-use crate::model::{EDGE, Fate, Models, Offset, Partition, SessionReading, Tenure, length};
+use crate::model::{Concern, EDGE, Fate, Models, Offset, Partition, SessionReading, Tenure, Watched, length};
 use crate::observation::{Place, Shape};
 use crate::scene::{Account, Count, Offsets, Reader, Written};
 
@@ -25,10 +26,10 @@ pub struct Inflow<'a> {
     pub partition: Option<&'a Partition>,
     /// `None` if no message shows whether the log grew.
     pub written: Option<Growth>,
-    /// `written` is all of its growth in the time of the capture.
-    is_whole: bool,
-    /// The capture would show if the log had grown until its last moments.
-    pub(super) has_final_end: bool,
+    /// The proof that `written` is all of its growth in the time of the capture.
+    whole: Option<Watched>,
+    /// The proof that the capture would show if the log had grown until its last moments.
+    pub(super) final_end: Option<Watched>,
     /// The combined shape of the batches that clients have sent and fetched.
     pub shape: Shape,
 }
@@ -62,15 +63,8 @@ impl Growth {
 impl<'a> Inflow<'a> {
     pub(super) fn new(models: &'a Models, place: Place, account: &'a Account<'a>, periods: Periods) -> Self {
         let partition = models.partitions.get(place);
-        let mut inflow = Self {
-            place,
-            account,
-            partition,
-            written: None,
-            is_whole: false,
-            has_final_end: false,
-            shape: shape(account),
-        };
+        let mut inflow =
+            Self { place, account, partition, written: None, whole: None, final_end: None, shape: shape(account) };
         let sent = inflow.sent_records();
         let added = inflow.added_offsets();
         let advance = added.as_ref().map(length);
@@ -92,11 +86,64 @@ impl<'a> Inflow<'a> {
         // No producer sends the markers of its transactions.
         let has_markers = partition.is_some_and(Partition::is_transactional);
         let is_all_sent = sent.is_some() && sent >= advance && !has_markers && inflow.has_all_requests(models);
-        let known = inflow.period_of_known_end(models, periods);
-        let has_initial_end = inflow.was_empty() || known.is_some_and(|(from, _)| from - capture_start <= EDGE);
-        inflow.has_final_end = is_all_sent || known.is_some_and(|(_, until)| capture_end - until <= EDGE);
-        inflow.is_whole = is_all_sent || has_initial_end && inflow.has_final_end;
+        let all_writes = if is_all_sent { inflow.watched_writes(models, (Time::MIN, Time::MAX)) } else { None };
+        (inflow.final_end, inflow.whole) = match all_writes {
+            Some(watched) => (Some(watched), Some(watched)),
+            None => inflow.watched_ends(models, periods),
+        };
         inflow
+    }
+
+    /// The proofs that the last known end of the log is that at the end of the capture, and that the first one is that at
+    /// its start, too.
+    fn watched_ends(&self, models: &Models, periods: Periods) -> (Option<Watched>, Option<Watched>) {
+        let (capture_start, capture_end) = periods.capture;
+        let (Some((from, until)), Some((first_seen, last_seen))) =
+            (self.period_of_known_end(models, periods), self.period_of_ends())
+        else {
+            return (None, None);
+        };
+        let last = if capture_end - until <= EDGE {
+            self.watched_log(models, (last_seen, Time::MAX))
+        } else if self.account.writers.is_empty() {
+            None
+        } else {
+            // Its leader may be captured with all producers.
+            models.partitions.final_end(self.place)
+        };
+        let has_first = self.was_empty()
+            || from - capture_start <= EDGE && self.watched_log(models, (Time::MIN, first_seen)).is_some();
+
+        let before = if self.was_empty() { Duration::ZERO } else { from - capture_start };
+        let is_awaited = sessions(self.account).any(|session| session.reading.backlog() == Some(0));
+        let after = if is_awaited { Duration::ZERO } else { capture_end - until };
+        let is_whole = has_first && !self.is_likely_to_grow_unseen(before + after, until - from);
+        (last, if is_whole { last } else { None })
+    }
+
+    /// Whether a log whose writes aren't captured gains an offset in the `unseen` time, at its pace in the `seen` time.
+    fn is_likely_to_grow_unseen(&self, unseen: Duration, seen: Duration) -> bool {
+        let shows_writes = self.is_replicated() || self.partition.is_some_and(|partition| partition.carried.produced);
+        let added = self.added_offsets().map_or(0, |offsets| length(&offsets));
+        let expected = i128::from(added) * i128::from(unseen.nanoseconds());
+        !shows_writes && expected > 0 && expected >= i128::from(seen.nanoseconds())
+    }
+
+    fn watched_writes(&self, models: &Models, period: Period) -> Option<Watched> {
+        // If no broker has served it, one may have reported its end or refused its records.
+        let writers = self.account.writers.iter().map(|written| written.stream.last_connection);
+        let mut connections = iter::once(self.partition?.reported.connection).chain(writers);
+        let broker =
+            self.broker().or_else(|| connections.find_map(|number| Some(models.connections.get(number)?.broker)));
+        models.watched(Concern::Writes(broker?), period)
+    }
+
+    /// The proof that the capture has lost no message in a period that would have shown the log to grow.
+    fn watched_log(&self, models: &Models, period: Period) -> Option<Watched> {
+        let consumers = sessions(self.account).map(|session| session.connection);
+        let mut connections = consumers.chain(self.partition?.follower_connection);
+        let has_fetches = connections.all(|connection| models.watched(Concern::Fetches(connection), period).is_some());
+        if has_fetches { self.watched_writes(models, period) } else { None }
     }
 
     /// The number of the partition in its topic.
@@ -107,7 +154,7 @@ impl<'a> Inflow<'a> {
 
     /// The offsets that were added to its log.
     pub fn total(&self) -> Option<Count<Offsets>> {
-        Count::new(self.written?.offsets, self.is_whole)
+        Count::new(self.written?.offsets, self.whole)
     }
 
     /// The broker that last served it.

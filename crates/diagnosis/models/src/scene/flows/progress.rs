@@ -6,8 +6,8 @@ use kafkascope_base::time::Time;
 
 use super::inflow::Inflow;
 use crate::model::{
-    Committed, EDGE, GroupProtocol, Landmark, MAX_OVERTAKING, Models, Offset, Partition, Point, SessionReading, Tally,
-    Tenure, length,
+    Committed, Concern, EDGE, GroupProtocol, Landmark, MAX_OVERTAKING, Models, Offset, Partition, Point,
+    SessionReading, Tally, Tenure, Watched, length,
 };
 use crate::observation::{Instance, Place, Shape, Symbol};
 use crate::scene::{Count, Description, Gap, Offsets, Reader};
@@ -43,6 +43,10 @@ pub struct Progress<'a> {
     may_read_follower: bool,
     /// The capture would show if its group had committed another offset.
     has_last_commit: bool,
+    /// The proof that no commit or lookup was lost before its group's first offset.
+    first_commit: Option<Watched>,
+    /// The lags of its last commits count to an end of the log that may have been outdated by then.
+    pub(super) has_outdated_lags: bool,
     /// Some of its offsets are transaction markers.
     is_transactional: bool,
     /// Members of its group outside of the capture may have had the partition for some of the time.
@@ -116,6 +120,8 @@ impl<'a> Progress<'a> {
             has_last_commit: reader
                 .group
                 .is_some_and(|group| description.models.partitions.has_last_commit(group, inflow.place)),
+            first_commit: watched_until_first_commit(description.models, reader),
+            has_outdated_lags: has_outdated_lags(description.models, inflow, reader),
             is_transactional: inflow.partition.is_some_and(Partition::is_transactional),
             may_have_other_holders: handed_on.is_some() || is_taken_over(description.models, reader),
             has_commit_beyond_log: has_commit_beyond_log(inflow, reader),
@@ -125,17 +131,33 @@ impl<'a> Progress<'a> {
     }
 
     /// Computes the lags at the end of the capture, once the stall is known.
-    pub(super) fn add_lags(&mut self, inflow: &Inflow<'_>) {
+    pub(super) fn add_lags(&mut self, models: &Models, inflow: &Inflow<'_>) {
         self.group_lag = self.reader.lag;
         if self.may_read_follower {
             self.group_lag = self.group_lag.and_then(Measured::minimum).map(Measured::at_least);
         }
+        if !self.has_last_fetch(models) {
+            return;
+        }
         self.fetch_lag = self.final_fetch_lag(inflow).map(|lag| {
             // The fetch lag is that in its last response, and the log may have grown since.
             let unfetched = self.position.zip(self.end).map_or(0, |(position, end)| length(&(position..end)));
-            let is_exact = inflow.has_final_end && !self.may_read_follower && unfetched <= lag;
-            if is_exact { Measured::exact(lag) } else { Measured::at_least(lag) }
+            match inflow.final_end {
+                Some(watched) if !self.may_read_follower && unfetched <= lag => watched.exact(lag),
+                _ => Measured::at_least(lag),
+            }
         });
+    }
+
+    /// Whether the capture has lost no fetch that could have moved it on from its last position.
+    fn has_last_fetch(&self, models: &Models) -> bool {
+        let Some(last) = self.fetches.last().copied().or(self.start()) else { return true };
+        let is_watched = |concern| models.watched_after(concern, last.time).is_some();
+        let Some(latest) = self.latest() else { return true };
+        // After a rebalance, all fetches of the next holder may be among the lost ones.
+        let successor = self.holder.filter(|holder| *holder != latest.peers.instance);
+        is_watched(Concern::Fetches(latest.connection))
+            && successor.is_none_or(|holder| is_watched(Concern::Records(holder)))
     }
 
     /// The one of its two lags that [`Progress::lag_stage`] chooses. Text for people takes [`Progress::lag_at`].
@@ -213,11 +235,8 @@ impl<'a> Progress<'a> {
 
     pub(super) fn total_fetched(&self) -> Option<Count<Offsets>> {
         let has_unseen_step = self.reader.committed.is_some_and(|committed| committed.has_unseen_step);
-        let is_exact = self.reader.gap.is_none()
-            && !self.has_advanced_before_fetching()
-            && !self.may_have_other_holders
-            && !has_unseen_step;
-        Count::new(self.fetched?, is_exact)
+        let has_all = !self.has_advanced_before_fetching() && !self.may_have_other_holders && !has_unseen_step;
+        Count::new(self.fetched?, if has_all { self.reader.watched } else { None })
     }
 
     /// Commits that advance before the first captured fetch are of records that the capture doesn't have.
@@ -235,10 +254,10 @@ impl<'a> Progress<'a> {
         let is_from_start =
             self.reader.began.is_some() || self.start().is_some_and(|start| start.offset == Offset::ZERO);
         let has_beginning = committed.initial_lookup().is_some() || is_from_start && self.reader.gap.is_none();
-        let has_end = self.has_last_commit || self.group_lag == Some(Measured::exact(0));
+        let has_end = self.has_last_commit || self.group_lag.is_some_and(|lag| lag.is_exact() && lag.value == 0);
         let has_all_steps = !committed.has_unseen_step && !self.may_have_other_holders && !self.has_commit_beyond_log;
         let is_exact = has_beginning && has_end && has_all_steps;
-        Count::new(self.reader.committed_offsets?, is_exact)
+        Count::new(self.reader.committed_offsets?, if is_exact { self.first_commit } else { None })
     }
 
     /// Whether its group's offset has moved on.
@@ -349,6 +368,19 @@ fn commit_points(committed: &Committed, partition: Option<&Partition>) -> Vec<Po
         }
     }
     points
+}
+
+fn watched_until_first_commit(models: &Models, reader: &Reader<'_>) -> Option<Watched> {
+    models.watched(Concern::Commits(reader.group?), (Time::MIN, reader.committed?.first?.message.time))
+}
+
+/// Finds [`Progress::has_outdated_lags`].
+fn has_outdated_lags(models: &Models, inflow: &Inflow<'_>, reader: &Reader<'_>) -> bool {
+    let Some((partition, last_commit)) = inflow.partition.zip(reader.committed.and_then(Committed::last_seen)) else {
+        return false;
+    };
+    let has_end = partition.end().is_some();
+    has_end && last_commit - partition.reported.time > EDGE && models.partitions.final_end(inflow.place).is_none()
 }
 
 /// Whether the log was seen to end below a group's first offset after that, and a commit has then moved the group back. The

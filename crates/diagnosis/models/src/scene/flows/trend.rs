@@ -49,7 +49,10 @@ impl Trend {
         if partitions.iter().any(|progress| progress.reader.is_topic_gone) {
             return None;
         }
-        Self::new(&partitions.iter().map(|progress| progress.points(stage)).collect::<Vec<_>>())
+        let trend = Self::new(&partitions.iter().map(|progress| progress.points(stage)).collect::<Vec<_>>())?;
+        // Commits get nearer to an outdated end, whatever the lag does.
+        let is_outdated = stage == Stage::Committed && partitions.iter().any(|progress| progress.has_outdated_lags);
+        (trend.growth() >= 0 || !is_outdated).then_some(trend)
     }
 
     /// Each track has the points of one partition, in order of time.

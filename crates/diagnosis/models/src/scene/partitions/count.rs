@@ -8,6 +8,8 @@ use std::marker::PhantomData;
 
 use kafkascope_base::units::{self, amount};
 
+use crate::model::Watched;
+
 /// What a [`Count`] counts.
 pub trait Unit: Copy {
     const NOUN: &'static str;
@@ -38,8 +40,12 @@ pub struct Count<U> {
 }
 
 impl<U: Unit> Count<U> {
-    /// `None` for a lower bound of 0, which says nothing.
-    pub fn new(value: u64, is_exact: bool) -> Option<Self> {
+    /// It is exact if the coverage has `watched` all that it counts. `None` for a lower bound of 0, which says nothing.
+    pub fn new(value: u64, watched: Option<Watched>) -> Option<Self> {
+        Self::with_exactness(value, watched.is_some())
+    }
+
+    fn with_exactness(value: u64, is_exact: bool) -> Option<Self> {
         (is_exact || value > 0).then_some(Self { value, is_exact, unit: PhantomData })
     }
 
@@ -53,7 +59,7 @@ impl<U: Unit> Count<U> {
                 total = Some(part.value.saturating_add(total.unwrap_or(0)));
             }
         }
-        Self::new(total?, is_exact)
+        Self::with_exactness(total?, is_exact)
     }
 
     /// The number, or the least that it can be.
@@ -87,7 +93,7 @@ mod tests {
     #[test]
     fn a_sum_is_only_exact_if_all_its_parts_are() {
         let text = |parts: &[Option<Count<Records>>]| Count::sum(parts.iter().copied()).map(|sum| sum.to_string());
-        let (exact, bound) = (|value| Count::new(value, true), |value| Count::new(value, false));
+        let (exact, bound) = (|value| Count::with_exactness(value, true), |value| Count::with_exactness(value, false));
         assert_eq!(text(&[exact(1000), exact(277)]).unwrap(), "1,277 records");
         assert_eq!(text(&[exact(0), exact(0)]).unwrap(), "0 records");
         assert_eq!(text(&[exact(3), bound(2)]).unwrap(), "at least 5 records");

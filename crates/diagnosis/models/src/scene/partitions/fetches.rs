@@ -2,7 +2,7 @@
 
 use kafkascope_base::time::Time;
 
-use crate::model::{Committed, FetchStart, Offset, Ranges, Reading, SessionReading};
+use crate::model::{Committed, Concern, FetchStart, Models, Offset, Ranges, Reading, SessionReading, Watched};
 use crate::observation::Instance;
 
 #[derive(Debug, Default)]
@@ -48,6 +48,12 @@ impl<'m> Fetches<'m> {
 
     pub(super) fn has_client(&self, client: Instance) -> bool {
         self.sessions.iter().any(|session| session.peers.instance == client)
+    }
+
+    /// The proof that the capture has lost no fetch on their connections. `None` also if there are no fetches.
+    pub(super) fn watched(&self, models: &Models) -> Option<Watched> {
+        let each = self.sessions.iter().map(|own| models.watched_after(Concern::Fetches(own.connection), Time::MIN));
+        each.reduce(Option::and)?
     }
 
     pub(super) fn has_gap(&self) -> bool {

@@ -11,7 +11,8 @@ use super::fetches::Fetches;
 use super::gaps::Gap;
 use super::shares::{Share, Shares};
 use crate::model::{
-    Committed, Committer, FetchStart, MAX_REPLICATION, Models, Offset, Partition, SessionReading, Tenure, length,
+    Committed, Committer, FetchStart, MAX_REPLICATION, Models, Offset, Partition, SessionReading, Tenure, Watched,
+    length,
 };
 use crate::observation::{Instance, Place, Symbol};
 use crate::scene::{Again, Ordered};
@@ -50,6 +51,8 @@ pub struct Reader<'m> {
     pub began: Option<Beginning>,
     /// Why the counts are lower bounds.
     pub gap: Option<Gap>,
+    /// The proof that they aren't: there is no gap.
+    pub watched: Option<Watched>,
     /// The client that had the partition last.
     pub holder: Option<Instance>,
     /// The last period in which a member of its group had the partition.
@@ -79,7 +82,9 @@ pub enum Origin {
 impl<'m> Reader<'m> {
     pub(super) fn new(models: &Models, place: Place, own: Attributed<'m>, audience: &Audience) -> Self {
         let partition = models.partitions.get(place);
-        let gap = Gap::find(models, partition, &own, audience);
+        let watched = own.fetches.watched(models);
+        let has_lost_fetches = watched.is_none() && !own.fetches.sessions.is_empty();
+        let gap = if has_lost_fetches { Some(Gap::Missing) } else { Gap::find(models, partition, &own, audience) };
         let mut shares = Shares::count(models, &own, audience);
         if gap.is_none() {
             shares.count_jumps(&own.fetches, audience);
@@ -106,6 +111,7 @@ impl<'m> Reader<'m> {
             held_at,
             backlog,
             gap,
+            watched: if gap.is_none() { watched } else { None },
             holder: own.last_tenure.map(|tenure| tenure.instance).or(latest.map(|session| session.peers.instance)),
             tenure: own.last_tenure,
             fetches: own.fetches,

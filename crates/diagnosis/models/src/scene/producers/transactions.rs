@@ -5,7 +5,7 @@ use kafkascope_base::duration::Duration;
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::model::{Models, OpenTime, Transaction, TransactionalId, Watched, before_numbers};
+use crate::model::{Concern, Models, OpenTime, Transaction, TransactionalId, Watched, before_numbers};
 use crate::observation::{Instance, Symbol};
 
 /// The longest transaction of an id, or the one that its producer has abandoned.
@@ -14,8 +14,8 @@ pub struct LongestTransaction<'m> {
     pub id: Symbol,
     pub transaction: &'m Transaction,
     pub open: OpenTime,
-    /// The capture has its first write.
-    pub has_start: bool,
+    /// The proof that the capture has its first write.
+    pub start: Option<Watched>,
     /// If its producer has closed all connections without ending it: the period in which that producer was watched.
     pub abandoned: Option<Watched>,
     /// The duration of the longest transaction that its application has committed, under any of its ids.
@@ -58,7 +58,7 @@ fn longest_of_id<'m>(
     longest_committed: Duration,
 ) -> Option<LongestTransaction<'m>> {
     // A transaction only counts as open for as long as the capture would have shown its end.
-    let watched = id.watched(&models.coverage, &models.connections);
+    let watched = id.watched(name, models);
     let open = if watched.is_some() { id.open_transaction() } else { None };
     let now = watched.map(Watched::end).unwrap_or_default();
 
@@ -67,15 +67,18 @@ fn longest_of_id<'m>(
         _ => None,
     };
     let ended = if abandoned.is_some() { None } else { id.longest_ended_transaction() };
-    let candidates = ended.into_iter().chain(open).filter(|transaction| !may_have_ended_unseen(models, transaction));
+    let candidates =
+        ended.into_iter().chain(open).filter(|transaction| !may_have_ended_unseen(models, name, transaction));
     let transaction = candidates.max_by_key(|transaction| transaction.rank(now))?;
     let first_api = transaction.requests.citations.first().and_then(|first| first.key);
     let has_start = transaction.has_start && !may_have_begun_elsewhere(models, transaction.instance, first_api);
+    let (began, _) = transaction.period();
+    let start = models.watched(Concern::Transaction(name), (transaction.previous_end, began));
     Some(LongestTransaction {
         id: name,
         transaction,
         open: transaction.open_time(now),
-        has_start,
+        start: if has_start { start } else { None },
         abandoned,
         longest_committed,
     })
@@ -88,7 +91,8 @@ pub(super) fn may_have_begun_elsewhere(models: &Models, producer: Instance, firs
         && models.coverage.is_partly_seen(producer.host)
 }
 
-/// Whether the capture may have missed requests while the producer changed its connection to the coordinator.
-fn may_have_ended_unseen(models: &Models, transaction: &Transaction) -> bool {
-    transaction.reconnection.is_some_and(|silence| models.coverage.confirm(silence, &models.connections).is_none())
+/// Whether the capture may have missed an earlier end: in a loss, or while the producer changed its connection to the coordinator.
+fn may_have_ended_unseen(models: &Models, id: Symbol, transaction: &Transaction) -> bool {
+    models.watched(Concern::Outcome(id), transaction.period()).is_none()
+        || transaction.reconnection.is_some_and(|gap| models.coverage.confirm(gap, &models.connections).is_none())
 }

@@ -12,7 +12,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::REBALANCE_IN_PROGRESS;
 
-use super::roster::{Enrolled, Roster};
+use super::seats::{Enrolled, Seats};
 use super::triggers::Trigger;
 use super::{Answer, State};
 use crate::model::groups::rebalance::{Cause, Origin, Rebalance, Start};
@@ -64,6 +64,7 @@ struct Change {
 #[derive(Debug, Clone, Copy)]
 struct Missing {
     client: Client,
+    last_contact: Time,
     /// When its session could expire.
     expiry: Option<Time>,
     /// When its session could expire, assuming another member's session timeout if its own wasn't captured.
@@ -74,10 +75,10 @@ struct Missing {
 pub(super) fn trigger(state: &State, request: &Observation<'_>) -> Trigger {
     let fields = request.top();
     let id = fields.name(Field::Member);
-    let cause = match state.roster.get(id, None) {
+    let cause = match state.roster.seats.get(id, None) {
         Some(member) if member.is_pending || member.generation == 0 => Cause::Joined,
         Some(_) => Cause::Rejoined,
-        None if id.is_none() || state.roster.listed_in == Some(state.current) => Cause::Joined,
+        None if id.is_none() || state.roster.seats.listed_in == Some(state.current) => Cause::Joined,
         // The member may be from before the capture.
         None => return Trigger::sign(request),
     };
@@ -88,13 +89,13 @@ pub(super) fn trigger(state: &State, request: &Observation<'_>) -> Trigger {
 /// follows its JoinGroup.
 fn hear_from(state: &mut State, answer: &Answer<'_, '_>) -> bool {
     let Some(id) = answer.member_id() else { return false };
-    let known = state.roster.take(Some(id), answer.static_id());
+    let known = state.roster.take_seat(id, answer);
     let mut member = Enrolled { id, ..known.unwrap_or(Enrolled::new(id, None)) };
     member.renew_session(answer);
     member.generation = member.generation.max(answer.requested());
     let is_awaited = member.awaits_sync && answer.request.key == Some(ApiKey::SYNC_GROUP);
     member.awaits_sync &= !is_awaited;
-    state.roster.insert(member);
+    state.roster.seats.insert(member);
     is_awaited
 }
 
@@ -126,6 +127,7 @@ impl Classic {
     /// Applies a Heartbeat or SyncGroup, which the coordinator only accepts while it prepares no rebalance.
     fn confirm(&mut self, state: &mut State, answer: &mut Answer<'_, '_>) {
         self.was_stable = true;
+        state.last_stable = answer.request.time - MAX_OVERTAKING;
         state.triggers.drop_signs_before(answer.request.index);
         state.triggers.drop_requests_until(answer.request.time - MAX_OVERTAKING);
 
@@ -150,7 +152,7 @@ impl Classic {
         self.was_stable = true;
 
         let Some(id) = answer.member_id() else { return };
-        let known = state.roster.take(Some(id), answer.static_id());
+        let known = state.roster.take_seat(id, answer);
         let mut member = Enrolled { id, ..known.unwrap_or(Enrolled::new(id, None)) };
         let is_static_restart = answer.static_id().is_some() && answer.request.time > state.since;
         let takes_part = member.generation != granted && !is_static_restart;
@@ -164,7 +166,7 @@ impl Classic {
         member.is_pending = false;
         member.awaits_sync = takes_part || (member.awaits_sync && !is_static_restart);
         self.session_timeout = member.session_timeout.or(self.session_timeout);
-        state.roster.insert(member);
+        state.roster.seats.insert(member);
 
         if !takes_part {
             return;
@@ -216,7 +218,7 @@ fn read_list(
     previous: Option<i64>,
     usual_timeout: Option<Duration>,
 ) -> Change {
-    let mut before = std::mem::take(&mut state.roster);
+    let mut before = std::mem::take(&mut state.roster.seats);
     let was_listed = previous.is_some() && before.listed_in == previous;
     let mut change = Change::default();
     let mut arrivals = 0;
@@ -234,9 +236,10 @@ fn read_list(
         member.last_contact = member.last_contact.max(state.since);
         arrivals += u64::from(member.entered == Some(state.current));
         change.size += 1;
-        state.roster.insert(member);
+        state.roster.seats.insert(member);
     }
-    state.roster.listed_in = Some(state.current);
+    state.roster.seats.listed_in = Some(state.current);
+    state.roster.miss_unseated(response);
     change.arrivals = was_listed.then_some(arrivals);
     change.note_missing(&before, previous, usual_timeout);
     change
@@ -244,7 +247,7 @@ fn read_list(
 
 impl Change {
     /// `rest` has the members that the list lacks.
-    fn note_missing(&mut self, rest: &Roster, previous: Option<i64>, usual_timeout: Option<Duration>) {
+    fn note_missing(&mut self, rest: &Seats, previous: Option<i64>, usual_timeout: Option<Duration>) {
         for member in rest.by_silence().filter(|member| !member.is_pending) {
             let Some(client) = member.client else {
                 self.lacks_uncaptured_member |= self.arrivals.is_some();
@@ -255,7 +258,12 @@ impl Change {
             if was_member && self.missing.is_none() {
                 let expiry = |timeout: Option<Duration>| Some(member.last_contact + timeout?);
                 let likely_expiry = expiry(member.session_timeout.or(usual_timeout));
-                self.missing = Some(Missing { client, expiry: expiry(member.session_timeout), likely_expiry });
+                self.missing = Some(Missing {
+                    client,
+                    last_contact: member.last_contact,
+                    expiry: expiry(member.session_timeout),
+                    likely_expiry,
+                });
             }
         }
     }
@@ -311,6 +319,9 @@ impl Round {
         rebalance.joined = self.joined;
         rebalance.size = self.change.as_ref().map(|change| change.size);
         rebalance.is_complete = rebalance.size == Some(self.synced + self.overtaken);
+        if let Some(missing) = self.change.as_ref().and_then(|change| change.missing) {
+            rebalance.rests_on = rebalance.rests_on.min(missing.last_contact);
+        }
         if self.follows_previous(rebalance) {
             if let Some(first) = &self.first {
                 first.add_to(rebalance);

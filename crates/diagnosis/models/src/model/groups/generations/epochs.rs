@@ -16,8 +16,8 @@ use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::UNKNOWN_MEMBER_ID;
 
 use super::holdings::{Difference, Holdings, Share};
-use super::roster::Enrolled;
 use super::round::{Guess, Round};
+use super::seats::Enrolled;
 use super::triggers::Trigger;
 use super::{Answer, State};
 use crate::model::groups::protocol::{GroupProtocol, JOIN_EPOCH, assigned_topics, is_heartbeat};
@@ -32,6 +32,10 @@ const ASSIGNMENT_INTERVAL: Duration = Duration::SECOND;
 const MAX_DEFERRAL: Duration = Duration::from_seconds(2);
 /// A member that has missed so many heartbeats may have timed out. The session timeout isn't on the wire.
 const MISSED_HEARTBEATS: i64 = 2;
+/// The coordinator looks for the topics of regular expressions at most this often (`REGEX_BATCH_REFRESH_MIN_INTERVAL_MS`).
+const MAX_RESOLUTION: Duration = Duration::from_seconds(10);
+/// The status with which a streams group says that it puts off its first assignment.
+const ASSIGNMENT_DELAYED: i64 = 5;
 /// Older rebalances stay incomplete.
 const MAX_OPEN_ROUNDS: usize = 16;
 
@@ -48,6 +52,10 @@ pub(super) struct Epochs {
     knew_all_partitions: bool,
     /// A member has had partitions.
     had_partitions: bool,
+    /// The hash of the last subscription of any member.
+    last_subscription: Option<u64>,
+    /// Until then, the coordinator may begin a [sequel](Guess::Sequel) to a new subscription.
+    sequel_until: Option<Time>,
     reach: Reach,
 }
 
@@ -86,6 +94,18 @@ struct Heartbeat {
     response: Time,
 }
 
+/// The sender of a request, while its response is applied.
+#[derive(Debug)]
+struct Sender {
+    member: Enrolled,
+    /// It has asked to join, and takes the place of no static member.
+    is_new: bool,
+    /// Its join hadn't taken effect before this response.
+    was_waiting: bool,
+    /// How the response changes its partitions.
+    difference: Difference,
+}
+
 impl Heartbeat {
     fn of(answer: &Answer<'_, '_>) -> Self {
         Self { request: answer.request.time, response: answer.response.time }
@@ -97,7 +117,7 @@ pub(super) fn trigger(state: &State, request: &Observation<'_>) -> Option<Trigge
     let fields = request.top();
     let is_joining = fields.int(Field::Generation) == Some(JOIN_EPOCH);
     // A member that returns takes its place again.
-    let cause = match state.roster.get(fields.name(Field::Member), fields.name(Field::Instance)) {
+    let cause = match state.roster.seats.get(fields.name(Field::Member), fields.name(Field::Instance)) {
         None if is_joining => Cause::Joined,
         Some(member) if member.subscription? != subscription(request)? => Cause::Rejoined,
         _ => return None,
@@ -111,6 +131,16 @@ fn is_static_restart(state: &State, answer: &Answer<'_, '_>) -> bool {
     let has_old_epoch = answer.granted() <= state.current && answer.request.time > state.since;
     let is_subscription_change = state.triggers.has_rejoin_in(answer.request.index);
     is_static_join && has_old_epoch && !is_subscription_change && assigned_topics(answer.response) > Some(0)
+}
+
+/// Whether a response says that the coordinator waits for further members before it assigns anything.
+fn is_delayed(response: &Observation<'_>) -> bool {
+    response.rows_with(Field::Status).any(|(_, status)| status.int() == ASSIGNMENT_DELAYED)
+}
+
+fn has_regex(request: &Observation<'_>) -> bool {
+    let mut subscribed = request.rows_with(Field::Subscribed).filter_map(|(_, fact)| fact.schema());
+    subscribed.any(|field| field.key() == "subscribedTopicRegex")
 }
 
 /// A hash of the topics that a heartbeat subscribes to, in any order. It only has them if they may have changed.
@@ -133,7 +163,7 @@ impl Epochs {
         if let Some(id) = member {
             self.holdings.remove(id);
         }
-        if state.roster.is_empty() && !state.triggers.has_open_join() {
+        if state.roster.seats.is_empty() && !state.triggers.has_open_join() {
             // An empty group doesn't rebalance until somebody joins.
             self.spent_triggers += state.triggers.take(usize::MAX).len();
             self.rounds.clear();
@@ -144,7 +174,7 @@ impl Epochs {
         if error != UNKNOWN_MEMBER_ID {
             return;
         }
-        let Some(member) = state.roster.take(answer.member_id(), None) else { return };
+        let Some(member) = state.roster.seats.take(answer.member_id(), None) else { return };
         // Otherwise, the epoch that removed it may have been captured already.
         if member.generation == state.current {
             let origin = Origin::unseen(Cause::TimedOut, member.client);
@@ -168,15 +198,17 @@ impl Epochs {
     }
 
     /// Removes up to `count` members that have missed their heartbeats, and returns the one that fell silent first.
-    fn expire(&mut self, state: &mut State, count: usize, now: Time) -> Option<Enrolled> {
+    /// That is a guess until the next rebalance is complete.
+    fn expire(&mut self, state: &mut State, count: usize, answer: &Answer<'_, '_>) -> Option<Enrolled> {
         let mut first = None;
         for _ in 0..count {
-            let Some(member) = state.roster.quietest().copied() else { break };
-            let silence = now - member.last_contact;
+            let Some(member) = state.roster.seats.quietest().copied() else { break };
+            let silence = answer.response.time - member.last_contact;
             if !self.heartbeat_interval.is_positive() || silence <= self.heartbeat_interval * MISSED_HEARTBEATS {
                 break;
             }
-            state.roster.take(Some(member.id), None);
+            state.roster.seats.take(Some(member.id), None);
+            state.roster.miss(member.id, answer.response, Some(answer.rebalances.len()));
             self.holdings.remove(member.id);
             first = first.or(Some(member));
         }
@@ -191,7 +223,19 @@ impl Epochs {
             return;
         }
         let Some(id) = answer.member_id() else { return };
-        let known = state.roster.take(Some(id), answer.static_id());
+        let mut sender = self.identify(id, state, answer);
+        if answer.granted() > state.current {
+            self.begin(state, answer, sender.is_new && sender.difference == Difference::Gain);
+        }
+        self.settle_join(state, answer, &mut sender);
+        let has_advanced = self.give_epoch(state, answer, &mut sender);
+        self.seat(state, sender.member);
+        self.complete(state, answer, has_advanced || sender.difference != Difference::None);
+    }
+
+    /// Takes the sender of a request out of its seat, and gives it the partitions in the response.
+    fn identify(&mut self, id: Symbol, state: &mut State, answer: &Answer<'_, '_>) -> Sender {
+        let known = state.roster.take_seat(id, answer);
         let mut member = self.hear_from(id, known, answer);
         if is_static_restart(state, answer) {
             state.triggers.withdraw(answer.request.index);
@@ -202,40 +246,52 @@ impl Epochs {
             state.triggers.identify(answer.request.index, id);
             self.holdings.insert(id, Vec::new());
         }
-        let was_put_off = state.triggers.has_join_of(id);
-        let difference = self.holdings.assign(id, answer);
+        let was_waiting = is_new || state.triggers.has_join_of(id);
+        Sender { member, is_new, was_waiting, difference: self.holdings.assign(id, answer) }
+    }
 
+    /// Finds out whether the join of the sender has taken effect in the epoch that it gets, or waits for a later one.
+    fn settle_join(&mut self, state: &mut State, answer: &mut Answer<'_, '_>, sender: &mut Sender) {
+        let Sender { member, is_new, was_waiting, difference } = sender;
+        let gets_no_share = *is_new && answer.protocol == GroupProtocol::Share && *difference == Difference::None;
+        if gets_no_share && self.holdings.has_partitions() && !state.triggers.has_join_of(member.id) {
+            Self::put_off(state, answer, member.id);
+        }
+        if *difference == Difference::Gain {
+            self.gain(state, answer, member);
+        }
+        if *was_waiting && !state.triggers.has_join_of(member.id) {
+            member.entered.get_or_insert(answer.granted());
+        }
+    }
+
+    /// Gives the sender the epoch in the response. Returns whether that is later than the one that it had.
+    fn give_epoch(&mut self, state: &mut State, answer: &mut Answer<'_, '_>, sender: &mut Sender) -> bool {
+        let Sender { member, is_new, difference, .. } = sender;
         let granted = answer.granted();
-        if granted > state.current {
-            self.begin(state, answer, is_new && difference == Difference::Gain);
-        }
-        let gets_no_share = is_new && answer.protocol == GroupProtocol::Share && difference == Difference::None;
-        if gets_no_share && self.holdings.has_partitions() && !state.triggers.has_join_of(id) {
-            Self::put_off(state, answer, id);
-        }
-        if difference == Difference::Gain {
-            self.gain(state, answer, &mut member);
-        }
-        if member.entered.is_none() && (is_new || was_put_off) && !state.triggers.has_join_of(id) {
-            member.entered = Some(granted);
-        }
-        let previous = if is_new { granted - 1 } else { member.generation.max(answer.requested()) };
+        let previous = if *is_new { granted - 1 } else { member.generation.max(answer.requested()) };
         // A member whose join was put off gets the epoch of the others, but has no part in it.
-        if granted > previous && !state.triggers.has_join_of(id) {
-            self.advance(answer, &member, previous);
-            if !is_new && granted == state.current {
-                state.confirm(answer, state.last);
-            }
+        let takes_part = granted > previous && !state.triggers.has_join_of(member.id);
+        if takes_part {
+            self.advance(answer, member, previous);
             member.is_revoking = false;
-        } else if !is_new {
-            self.stay(state, answer, &mut member, difference);
+        }
+        match (takes_part, *is_new) {
+            (true, false) if granted == state.current => state.confirm(answer, state.last),
+            (false, false) => self.stay(state, answer, member, *difference),
+            _ => {}
         }
         member.generation = granted;
-        state.roster.insert(member);
-        self.reach.has_several_members |= state.roster.len() > 1;
-        self.knew_all_partitions = self.holdings.members() == state.roster.len();
+        granted > previous
+    }
+
+    /// Puts a member back among the others.
+    fn seat(&mut self, state: &mut State, member: Enrolled) {
+        let seats = &mut state.roster.seats;
+        seats.insert(member);
+        self.reach.has_several_members |= seats.len() > 1;
+        self.knew_all_partitions = self.holdings.members() == seats.len();
         self.had_partitions |= self.holdings.has_partitions();
-        self.complete(state, answer, granted > previous || difference != Difference::None);
     }
 
     /// Updates what is known about the sender of a request.
@@ -267,6 +323,10 @@ impl Epochs {
         if let Some(hash) = subscription(answer.request) {
             let is_first_seen = member.subscription.replace(hash).is_none();
             self.current.may_hide_trigger |= is_first_seen && answer.requested() != JOIN_EPOCH;
+            let is_new_to_group = self.last_subscription.replace(hash) != Some(hash);
+            if is_new_to_group && (answer.protocol == GroupProtocol::Share || has_regex(answer.request)) {
+                self.sequel_until = Some(answer.response.time + MAX_RESOLUTION + self.heartbeat_interval);
+            }
             self.holdings.subscribed = subscribed_topics(answer.request).collect();
         }
         member
@@ -282,6 +342,10 @@ impl Epochs {
 
         self.lose_track();
         self.reach.has_all_triggers = epoch <= FIRST_EPOCH && answer.requested() == JOIN_EPOCH;
+        if is_delayed(answer.response) {
+            // The join stays a trigger, and begins the epoch that follows the delay.
+            return;
+        }
         let may_be_restart = answer.static_id().is_some() && has_partitions && epoch > FIRST_EPOCH;
         if may_be_restart {
             state.may_have_missed = true;
@@ -318,8 +382,8 @@ impl Epochs {
         let expected = steps.saturating_sub(spent_triggers).max(1);
         let triggers = state.triggers.take(expected);
         let unexplained = expected - triggers.len();
-        let silent = self.expire(state, unexplained, answer.response.time);
-        let replaces_silent = silent.is_some() && state.roster.is_empty() && answer.requested() == JOIN_EPOCH;
+        let silent = self.expire(state, unexplained, answer);
+        let replaces_silent = silent.is_some() && state.roster.seats.is_empty() && answer.requested() == JOIN_EPOCH;
         // If the group has members outside the capture, its rebalance may have begun with an earlier trigger.
         let seemed_empty = replaces_silent || (spent_triggers > 0 && unexplained == 0);
 
@@ -335,12 +399,15 @@ impl Epochs {
         let awaited_from = self.partitions_before_share_state(answer);
         let settled_partitions = before.settled_partitions.or(awaited_from);
         let first_join = triggers.iter().find(|trigger| trigger.cause() == Some(Cause::Joined));
+        let follows_subscription = unexplained > 0 && self.sequel_until.take() >= Some(answer.request.time);
+        let is_sequel = follows_subscription || awaited_from.is_some();
 
         let guess = match (triggers.first(), silent, settled_partitions) {
             (Some(_), _, _) if seemed_empty => Guess::FirstJoin(first_join.copied()),
             (None, Some(silent), _) => {
                 Guess::Timeout { silent, start: before.last_quiet.map_or(Start::Unknown, Start::NotBefore) }
             }
+            (None, None, Some(_)) if is_sequel => Guess::Sequel,
             (None, None, Some(partitions)) if !before.may_hide_trigger => Guess::TopicChange { partitions, start },
             _ => Guess::None,
         };
@@ -354,6 +421,8 @@ impl Epochs {
         let position = state.add_rebalance(answer);
         if let Some(rebalance) = answer.rebalance(position) {
             rebalance.first_sign = first_sign.response;
+            rebalance.rests_on =
+                silent.map_or(rebalance.rests_on, |silent| silent.last_contact.min(rebalance.rests_on));
             if unexplained == 0
                 && !before.may_be_outdated
                 && let Some(first) = triggers.first()
@@ -364,7 +433,7 @@ impl Epochs {
             }
         }
         for trigger in &triggers {
-            state.roster.note_entry(trigger.member, state.current);
+            state.roster.seats.note_entry(trigger.member, state.current);
         }
 
         self.rounds.retain(|round| !round.is_complete);
@@ -378,6 +447,9 @@ impl Epochs {
     /// partitions so far, if that epoch may be the next one.
     fn partitions_before_share_state(&self, answer: &Answer<'_, '_>) -> Option<usize> {
         if answer.protocol != GroupProtocol::Share {
+            return None;
+        }
+        if self.rounds.iter().any(|round| !round.is_complete && matches!(round.guess, Guess::Sequel)) {
             return None;
         }
         let mut changes = self.rounds.iter().filter_map(|round| match round.guess {
@@ -462,11 +534,15 @@ impl Epochs {
                 member.is_revoking = true;
                 self.rounds.retain(|round| round.is_complete);
             }
+            Difference::None if is_delayed(answer.response) => {}
             Difference::None if !member.is_revoking && is_heartbeat(answer.request.key) => {
                 self.current.may_be_outdated = false;
                 state.triggers.drop_requests_until(answer.request.time - MAX_DEFERRAL);
                 if answer.request.time - state.since > ASSIGNMENT_INTERVAL {
                     self.current.last_quiet = Some(answer.request.time);
+                }
+                if self.rounds.iter().all(|round| round.is_complete) {
+                    state.last_stable = answer.request.time - MAX_DEFERRAL;
                 }
             }
             _ => {}
@@ -476,7 +552,7 @@ impl Epochs {
     /// Ends the open rebalances if all members have their assignments. `has_changed` is set if the sender's is new.
     fn complete(&mut self, state: &mut State, answer: &mut Answer<'_, '_>, has_changed: bool) {
         let is_open = self.rounds.last().is_some_and(|round| !round.is_complete);
-        if !is_open || !state.roster.have_reached(state.current) {
+        if !is_open || !state.roster.seats.have_reached(state.current) {
             return;
         }
         if has_changed || self.current.all_moved.is_none() {
@@ -519,7 +595,7 @@ impl Epochs {
         }
         let Some(all_moved) = self.current.all_moved else { return false };
         let were_all_heard_after =
-            |time: Time| state.roster.quietest().is_some_and(|member| member.last_contact > time);
+            |time: Time| state.roster.seats.quietest().is_some_and(|member| member.last_contact > time);
         // Members whose joins were put off have an epoch, but say nothing about those that took part in it.
         let last = state.last.and_then(|position| answer.rebalances.get(position));
         let has_participant = last.is_none_or(|rebalance| !rebalance.is_doubtful);

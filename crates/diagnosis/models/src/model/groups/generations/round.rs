@@ -3,7 +3,7 @@
 use kafkascope_base::time::Time;
 
 use super::Answer;
-use super::roster::Enrolled;
+use super::seats::Enrolled;
 use super::triggers::Trigger;
 use crate::model::groups::rebalance::{Cause, Origin, Start};
 
@@ -28,6 +28,9 @@ pub(super) enum Guess {
     Timeout { silent: Enrolled, start: Start },
     /// No captured request began it. The members held so many partitions before.
     TopicChange { partitions: usize, start: Start },
+    /// The coordinator has begun it to finish an earlier change: it has set up the state of a share group's new partitions,
+    /// or has found the topics of a regular expression. No cause has a name for that.
+    Sequel,
 }
 
 impl Round {

@@ -36,6 +36,8 @@ pub struct Stream {
     /// When the first batch was sent.
     pub began: Option<Time>,
     last_sent: Option<Time>,
+    /// The connection on which that happened.
+    pub(crate) last_connection: u64,
     /// The attempts in flight, and the latest acknowledged ones, whose responses the client may have missed. They are in
     /// the order of their requests.
     attempts: VecDeque<Attempt>,
@@ -60,6 +62,7 @@ impl Stream {
     pub(super) fn send(&mut self, mut attempt: Attempt, frames: &mut Frames, is_captured: IsCapturedSince<'_>) -> u64 {
         self.began.get_or_insert(attempt.time);
         self.last_sent = Some(attempt.time);
+        self.last_connection = attempt.connection;
         self.drop_old_attempts(frames);
         if self.is_new_connection(attempt.connection) {
             self.expect_all_recent(attempt.time, frames);
@@ -158,6 +161,16 @@ impl Stream {
         }
         retries.expect_again(failed, failed.time, frames);
         retries
+    }
+
+    /// A producer that has given up on one attempt may also have given up on a retry that was answered as late.
+    pub(super) fn expect_after_late_answer(&mut self, attempt: &mut Attempt, answered: Time, frames: &mut Frames) {
+        if attempt.is_retry
+            && answered - attempt.time >= MIN_TIMEOUT
+            && let Some(retries) = &mut self.retries
+        {
+            retries.expect_again(attempt, answered, frames);
+        }
     }
 
     /// Expects the records of a request that has just been refused, if they are already tracked.
