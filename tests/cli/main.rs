@@ -93,7 +93,9 @@ mod live_ssh;
 mod logins;
 #[cfg(unix)]
 mod look_ahead;
+mod losses;
 mod manual;
+mod members;
 #[cfg(target_os = "linux")]
 mod memory;
 mod mentions;

@@ -14,6 +14,7 @@ const SUBJECTS: &[&str] = &[
     "consumers",
     "diff",
     "figures",
+    "generations",
     "groups",
     "malformed",
     "network",
