@@ -133,7 +133,7 @@ struct Packet {
 }
 
 impl Packet {
-    fn new(record: Vec<u8>) -> Self {
+    fn new(record: &[u8]) -> Self {
         let headers = etherparse::LaxSlicedPacket::from_ethernet(&record[16..]).unwrap();
         let (Some(etherparse::LaxNetSlice::Ipv4(ip)), Some(etherparse::TransportSlice::Tcp(tcp))) =
             (headers.net, headers.transport)
@@ -149,7 +149,7 @@ impl Packet {
             ),
             sequence: tcp.sequence_number(),
             has_data: !tcp.payload().is_empty(),
-            record: record.clone(),
+            record: record.to_vec(),
         }
     }
 
@@ -177,7 +177,7 @@ struct Recording {
 impl Recording {
     fn read(name: &str) -> Self {
         let (header, records) = pcap_records(&read(&capture_path(name)));
-        Self { header, packets: records.into_iter().map(Packet::new).collect() }
+        Self { header, packets: records.iter().map(|record| Packet::new(record)).collect() }
     }
 
     /// The positions of the packets with data whose loss leaves a hole between the sequence numbers of their direction.

@@ -69,3 +69,18 @@ fn ends_with_a_successor_only_if_that_has_to_wait() {
         assert_eq!(duration(true, 35, register), expected);
     }
 }
+
+#[test]
+fn does_not_begin_with_an_unanswered_request_of_an_earlier_epoch() {
+    let mut scenario = Scenario::new();
+    scenario.request(Link("ledger", 2, 1), ApiKey::ADD_OFFSETS_TO_TXN, 3, &ids());
+    scenario.wait(10_000);
+    let later = [ids(), vec![("producerEpoch", int(1))]].concat();
+    scenario.exchange(LEDGER, ApiKey::ADD_OFFSETS_TO_TXN, 3, &later, &[]);
+    scenario.wait(5000);
+    scenario.exchange(LEDGER, ApiKey::METADATA, 9, &[], &[]);
+    scenario.analyze(|analysis| {
+        let longest = longest_transactions(Connectivity::new(analysis.models()).models).remove(0);
+        assert_eq!(longest.open.duration(longest.start).map(Duration::seconds), Measured::at_least(5));
+    });
+}

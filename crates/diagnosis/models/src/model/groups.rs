@@ -398,7 +398,7 @@ impl Groups {
         Some(GroupNews { rebalance: position.map(|position| NewRebalance { group: name, position }), assigned })
     }
 
-    /// Applies the response to LeaveGroup, which has an error for the whole request, or one for each member.
+    /// Applies the response to `LeaveGroup`, which has an error for the whole request, or one for each member.
     fn settle_leaves<'p>(&mut self, name: Symbol, request: &Observation<'p>, response: &Observation<'p>, needs: Needs) {
         let errors: HashMap<Option<Symbol>, i64> =
             response.rows_with(Field::Error).map(|(row, error)| (row.name(Field::Member), error.int())).collect();

@@ -9,6 +9,8 @@ use crate::model::connections::{Connection, Connections, Purposes};
 /// Beyond this number for one connection and purpose, the last period is extended.
 const MAX_PERIODS: usize = 64;
 
+type Period = (Time, Time);
+
 /// Something may have happened unseen in this period.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Loss {
@@ -16,18 +18,18 @@ pub(super) struct Loss {
     pub connection: Option<u64>,
     /// `None` if the API isn't known.
     pub purposes: Option<Purposes>,
-    pub period: (Time, Time),
+    pub period: Period,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Losses {
-    periods: Table<(u64, Option<Purposes>), Vec<(Time, Time)>>,
+    periods: Table<(u64, Option<Purposes>), Vec<Period>>,
 }
 
 impl Losses {
     /// A period that starts at [`Time::MIN`] stands for one that starts with the connection.
     #[cold]
-    pub(super) fn add(&mut self, connection: u64, purposes: Option<Purposes>, (start, end): (Time, Time)) {
+    pub(super) fn add(&mut self, connection: u64, purposes: Option<Purposes>, (start, end): Period) {
         if purposes == Some(Purposes::NONE) {
             return;
         }
@@ -35,7 +37,7 @@ impl Losses {
         let is_full = periods.len() >= MAX_PERIODS;
         match periods.last_mut() {
             Some((from, to)) if is_full || (*from..=*to).contains(&start) => {
-                (*from, *to) = (start.min(*from), end.max(*to))
+                (*from, *to) = (start.min(*from), end.max(*to));
             }
             _ => periods.push((start, end.max(start))),
         }
@@ -46,7 +48,7 @@ impl Losses {
         let mut losses = Vec::new();
         for (&(number, purposes), periods) in self.periods.rows() {
             let opened = connections.get(number).map_or(Time::MIN, Connection::opened);
-            let period = |&(start, end): &(Time, Time)| (if start == Time::MIN { opened } else { start }, end);
+            let period = |&(start, end): &Period| (if start == Time::MIN { opened } else { start }, end);
             losses.extend(periods.iter().map(|own| Loss { connection: Some(number), purposes, period: period(own) }));
         }
         let others = self.periods.others().into_iter().flatten();
@@ -60,7 +62,7 @@ impl Losses {
 }
 
 /// When a connection has had bytes that aren't in the capture, although no later message shows that.
-fn unseen_periods(connection: &Connection) -> [Option<(Time, Time)>; 2] {
+fn unseen_periods(connection: &Connection) -> [Option<Period>; 2] {
     let Some(transport) = connection.transport.as_deref() else { return [None; 2] };
     if connection.is_undecrypted() || connection.other_protocol.is_some() || connection.is_forwarded {
         return [None; 2];

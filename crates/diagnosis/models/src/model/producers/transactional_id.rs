@@ -420,7 +420,8 @@ impl TransactionalId {
             self.close(Closing { end: TransactionEnd::Unseen, outcome: None, is_cited: false }, request, journal);
         }
         // That a request has no response may become apparent long after the end of its transaction.
-        if request.index < self.previous.end_message || self.has_coordinator_moved {
+        let has_older_epoch = call.producer.is_some() && call.producer < self.open_producer();
+        if request.index < self.previous.end_message || has_older_epoch || self.has_coordinator_moved {
             return;
         }
         if self.open.is_none() {
