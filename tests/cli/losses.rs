@@ -9,7 +9,7 @@ use kafkascope_testing::{capture_path, random_trials, read, report, seeded, thor
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::{elements, json_lines, output_for, stdout};
+use crate::{elements, json_lines, output_for, piped, stdout};
 
 /// Offsets may be 2 s old, so a loss in the last seconds of a capture can change a lag.
 const LAST_SECONDS: u32 = 3;
@@ -267,5 +267,21 @@ fn a_loss_on_the_connection_of_one_group_leaves_the_other_groups_exact() {
         report(&part.contradictions(&whole));
         let blurred: BTreeSet<&str> = part.blurred(&whole).iter().map(|(_, row, _)| row[0].trim_matches('"')).collect();
         assert_eq!(blurred, BTreeSet::from([group]));
+    }
+}
+
+/// KafkaJS gives its producer and its consumer one client id. The producer sends 30 records in one request.
+#[test]
+fn a_lost_write_of_a_client_that_otherwise_only_reads_is_not_none() {
+    let recording = Recording::read("44-kafkajs-gzip");
+    let exchanges = json_lines(output_for(&["export", "-f", "Produce"], "44-kafkajs-gzip"));
+    let [request, response] = [0, 1].map(|at| exchanges[at]["packets"][0].as_u64().unwrap() as usize - 1);
+    for lost in [vec![request], vec![request, response]] {
+        let capture = recording.with(&Damage::Lost(lost.into_iter().collect()));
+        let description: Value =
+            serde_json::from_slice(&piped(&["describe", "-q", "--format", "json", "-"], capture)).unwrap();
+        let topic = &description["flows"]["topics"][0];
+        assert_eq!(topic["consumers"][0]["totals"]["fetched"]["offsets"], 30);
+        assert_ne!(topic["totals"]["written"]["is_exact"], true, "{topic}");
     }
 }

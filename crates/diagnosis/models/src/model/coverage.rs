@@ -217,7 +217,12 @@ impl Coverage {
         let lacks_request = !message.is_request() && message.answers.is_none() && !message.is_at_edge;
         if lacks_request || message.is_request() && message.follows_gap {
             let previous = connections.get(message.connection).and_then(|known| known.last_of(Side::Request));
-            self.losses.add(message.connection, None, (previous.unwrap_or(Time::MIN), message.time));
+            let period = (previous.unwrap_or(Time::MIN), message.time);
+            self.losses.add(message.connection, None, period);
+            // The response may show that the connection has a further use.
+            if lacks_request && let Some(purposes) = Purposes::of(message) {
+                self.losses.add(message.connection, Some(purposes), period);
+            }
         }
         if !message.framing.is_whole && !message.is_at_edge && !message.is_unfinished {
             // The effect of a request begins before its response.

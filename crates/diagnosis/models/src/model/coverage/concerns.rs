@@ -136,8 +136,12 @@ impl<'m> Attribution<'m> {
         };
         let unused = Usage::default();
         let of_client = self.clients.get(&connection.instance()).unwrap_or(&unused);
-        let usual = [connection.usage.purposes, of_client.purposes].into_iter().find(|used| *used != Purposes::NONE);
-        let purposes = loss.purposes.or(usual).unwrap_or(Purposes::ALL);
+        let purposes = loss.purposes.unwrap_or(match (connection.usage.purposes, of_client.purposes) {
+            (Purposes::NONE, Purposes::NONE) => Purposes::ALL,
+            // A producer may share its client id with a consumer, and be done with one request.
+            (Purposes::NONE, of_client) => of_client | Purposes::WRITES,
+            (own, _) => own,
+        });
 
         let mut affected = of_names(purposes, connection, of_client);
         if purposes.has_any(Purposes::MARKERS) {

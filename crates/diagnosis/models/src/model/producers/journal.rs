@@ -60,7 +60,7 @@ struct AddedPartitions {
 
 impl JournalEntry {
     /// Whether the capture only has the request that ends the transaction.
-    fn has_only_end(&self) -> bool {
+    pub(crate) fn has_only_end(&self) -> bool {
         self.first.key == Some(ApiKey::END_TXN)
     }
 

@@ -4,7 +4,7 @@ use kafkascope_base::duration::Duration;
 use kafkascope_base::measured::Measured;
 
 use super::transactions::may_have_begun_elsewhere;
-use crate::model::{Concern, JournalEntry, Models, OpenTime, Watched};
+use crate::model::{Concern, JournalEntry, Models, OpenTime, TransactionOutcome, Watched};
 use crate::scene::Connectivity;
 
 #[derive(Debug)]
@@ -30,7 +30,7 @@ pub fn listed_transactions(connectivity: &Connectivity<'_>) -> Vec<ListedTransac
     let has_other_leaders = models.nodes.replication_period().is_some();
     let mut listed = Vec::new();
     for (position, mut entry) in models.producers.transactions.journal(&models.names).enumerate() {
-        if !entry.is_selected {
+        if !entry.is_selected || may_have_been_refused(models, &entry) {
             continue;
         }
         let may_be_older = !has_other_leaders && may_have_begun_elsewhere(models, entry.instance, entry.first.key);
@@ -46,6 +46,13 @@ pub fn listed_transactions(connectivity: &Connectivity<'_>) -> Vec<ListedTransac
     }
     listed.sort_by_key(|transaction| transaction.entry.first.time);
     listed
+}
+
+/// Whether all that shows a transaction is a request to end it, and the capture may have lost an error for that.
+fn may_have_been_refused(models: &Models, entry: &JournalEntry) -> bool {
+    entry.has_only_end()
+        && entry.outcome == Some(TransactionOutcome::Unconfirmed)
+        && models.watched_after(Concern::Outcome(entry.id), entry.first.time).is_none()
 }
 
 /// Takes back what follows a loss that may have had the end of a transaction, because that may belong to the next one.
