@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kafkascope_testing::{capture_path, read};
 use serde_json::Value;
 
-use crate::{elements, json_for, words_for};
+use crate::{elements, json_for, output_for, piped, words, words_for};
 
 /// They have members that stay, leave, disconnect and are removed.
 const CAPTURES: [&str; 4] = ["lab-classic", "lab-epochs", "brokers-by-name", "fencing-replicas"];
@@ -86,4 +87,17 @@ fn the_last_generation_has_the_active_members_and_their_lag() {
             assert_eq!(lag, group["lag"].as_u64(), "{group}");
         }
     }
+}
+
+#[test]
+fn a_stream_has_its_rebalances_as_they_happen_and_the_departures_of_the_file() {
+    let capture = read(&capture_path("lab-classic"));
+    let live = String::from_utf8(piped(&["live", "-q", "-i", "-", "--events"], capture)).unwrap();
+    assert!(live.lines().nth(1).unwrap().contains(r#"group "delete-group" rebalanced"#), "{live}");
+
+    let departures = |events: &str| -> BTreeSet<String> {
+        events.lines().filter(|line| line.contains(" abandoned ") || line.contains(" removed ")).map(words).collect()
+    };
+    assert_eq!(departures(&live), departures(&output_for(&["list", "--events"], "lab-classic")));
+    assert_eq!(departures(&live).len(), 4);
 }

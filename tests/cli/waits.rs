@@ -122,7 +122,7 @@ fn equal_ids_keep_their_pairs_if_the_capture_lacks_messages() {
         ("q1 q2 r1 q3 -r2 q4 r3 q5 r4 r5", &[1, 5]),
         ("q1 q2 r1 q3 -r2 -r3 q4 r4 q5 r5", &[1]),
         ("q1 r1 q2 q3 -r2 r3 q4 r4", &[1, 3, 4]),
-        ("q1 r1 -q2 q3 r2 r3 q4 r4", &[1, 3, 4]),
+        ("q1 r1 q2 r2 -q3 q4 r3 r4 q5 r5", &[1, 2, 4, 5]),
         ("q1 r1 q2 q3 q4 -r2 r3 r4 q5 r5", &[1, 4, 5]),
     ] {
         assert_eq!(Talk::play(steps).paired(), expected, "{steps}");

@@ -77,6 +77,7 @@ impl Watch<'_, '_> {
         let now = Instant::now();
         if is_due || self.replenished < now + BURST {
             self.viewed = self.window.now();
+            self.window.assess_rebalances();
             let summary = &Summary { start: self.start, limits: self.window.limits(), ..Summary::default() };
             (self.view)(&Update::of(&self.window, summary, false), self.out)?;
             self.replenished = self.replenished.clamp(now, now + BURST) + now.elapsed() * TIME_SHARE;

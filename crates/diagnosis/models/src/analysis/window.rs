@@ -39,6 +39,11 @@ impl<'p> Window<'p> {
         &self.current
     }
 
+    /// Brings the rebalances up to date, for a look at the analysis before the traffic has ended.
+    pub fn assess_rebalances(&mut self) {
+        self.current.follower.models.assess_rebalances();
+    }
+
     /// The time of the capture, to a second. It only runs if there is a period.
     pub fn now(&self) -> Time {
         self.now.unwrap_or_default()

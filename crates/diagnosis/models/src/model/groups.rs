@@ -433,7 +433,7 @@ impl Groups {
 
 impl Models {
     /// Finds out what holds of the rebalances despite the losses of the capture. It has to be repeated after further messages.
-    pub(super) fn assess_rebalances(&mut self) {
+    pub(crate) fn assess_rebalances(&mut self) {
         let rebalances: Vec<Rebalance> = self.groups.drafts.iter().map(|draft| draft.as_far_as_watched(self)).collect();
         let blurred: HashSet<Symbol> = rebalances
             .iter()

@@ -171,7 +171,10 @@ impl Models {
         self.watched_after(member.concern(), member.heard)?;
         let watched_until = |end| self.watched(Concern::Group(member.group), (member.heard, end));
         let connection = self.connections.get(member.last_contact.connection);
-        if let Some((close, Side::Request)) = connection.and_then(Connection::first_close)
+        // The states of TCP can be ahead of the messages, and so of a request to leave. `closed` is in order with them.
+        if let Some(connection) = connection
+            && connection.closed.is_some()
+            && let Some((close, Side::Request)) = connection.first_close()
             && !member.is_redirected
             && missed.is_none_or(|response| close.time <= response.time)
         {
