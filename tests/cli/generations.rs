@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use kafkascope_testing::encapsulation::pcap_records;
 use kafkascope_testing::{project_path, read, report};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -124,5 +125,17 @@ fn each_format_marks_a_bound() {
         let text = print(format);
         let timeouts: Vec<_> = text.lines().filter(|line| line.contains("member timed out")).collect();
         assert!(!timeouts.is_empty() && timeouts.iter().all(|line| line.contains(mark)), "{text}");
+    }
+}
+
+/// The topic of the share group grows in epoch 10, and the coordinator assigns the new partitions in epoch 11.
+#[test]
+fn the_epoch_that_sets_up_share_state_is_no_change_of_a_topic() {
+    let (header, records) = pcap_records(&Recording::read("lab-epochs").capture);
+    let folder = TempDir::new().unwrap();
+    for skipped in [0, records.len() / 4] {
+        let rows = rebalances(&[header.clone(), records[skipped..].concat()].concat(), folder.path());
+        let row = rows.iter().find(|row| key(row) == ("share-rdkafka", 11)).unwrap();
+        assert_eq!(row["cause"], Value::Null, "{skipped}");
     }
 }

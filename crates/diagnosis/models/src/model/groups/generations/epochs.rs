@@ -56,6 +56,8 @@ pub(super) struct Epochs {
     last_subscription: Option<u64>,
     /// Until then, the coordinator may begin a [sequel](Guess::Sequel) to a new subscription.
     sequel_until: Option<Time>,
+    /// Nothing explains the current epoch, so a topic may have changed.
+    is_unexplained: bool,
     reach: Reach,
 }
 
@@ -400,7 +402,8 @@ impl Epochs {
         let settled_partitions = before.settled_partitions.or(awaited_from);
         let first_join = triggers.iter().find(|trigger| trigger.cause() == Some(Cause::Joined));
         let follows_subscription = unexplained > 0 && self.sequel_until.take() >= Some(answer.request.time);
-        let is_sequel = follows_subscription || awaited_from.is_some();
+        let may_await_share_state = answer.protocol == GroupProtocol::Share && self.is_unexplained;
+        let is_sequel = follows_subscription || awaited_from.is_some() || may_await_share_state;
 
         let guess = match (triggers.first(), silent, settled_partitions) {
             (Some(_), _, _) if seemed_empty => Guess::FirstJoin(first_join.copied()),
@@ -411,7 +414,8 @@ impl Epochs {
             (None, None, Some(partitions)) if !before.may_hide_trigger => Guess::TopicChange { partitions, start },
             _ => Guess::None,
         };
-        if unexplained > 0 && silent.is_none() && awaited_from.is_none() {
+        self.is_unexplained = unexplained > 0 && silent.is_none() && awaited_from.is_none();
+        if self.is_unexplained {
             self.lose_track();
         }
         if !self.knew_all_partitions {
