@@ -38,7 +38,7 @@ fn text_says_which_topic_is_deleted() {
             &["describe", "--topic", "carts"],
             &[
                 "carts (deleted) cart-svc",
-                "carts[1] (deleted) ≥ 17",
+                "carts[1] (deleted) 17",
                 "reads carts (deleted, 2 partitions seen), carts (2 partitions)",
                 "writes carts (deleted, 2 partitions seen), carts (2 partitions)",
                 "topic carts (deleted) sent 21 records",
