@@ -136,12 +136,22 @@ SELECT line, s.*, s.source = client AS is_from_client
 FROM member_packets JOIN segments opening USING (packet) JOIN segments s ON s.stream = opening.stream
     JOIN clients ON clients.leg = s.leg;
 
--- A RST during the handshake only rejects a segment of an earlier connection.
+-- The side whose last data is the first alert of TLS 1.3, which has 24 bytes, or 40 with Java's padding.
+CREATE TABLE alerts AS
+SELECT stream, arg_min(source, packet) AS alerter FROM (
+    FROM segments JOIN packets USING (packet) SELECT stream, segments.source, packet, length, protocol WHERE length > 0
+    QUALIFY packet = max(packet) OVER (PARTITION BY stream, segments.source)
+) WHERE protocol = 'TLS' AND length IN (24, 40) GROUP BY stream;
+
+-- A connection is closed at its first FIN or RST, but a line cites that of the side that has ended its TLS session. A RST
+-- during the handshake only rejects a segment of an earlier connection.
 CREATE TABLE closings AS
-SELECT stream, arg_min(at_time, packet) AS closed_at, min(packet) AS packet, arg_min('RST' IN flags, packet) AS is_reset
+SELECT DISTINCT ON (stream) stream, packet, at_time AS cited_at, 'RST' IN flags AS is_reset,
+    arg_min(at_time, packet) OVER (PARTITION BY stream) AS closed_at
 FROM (
     FROM segments QUALIFY packet > coalesce(min(packet) FILTER (flags = ['SYN', 'ACK']) OVER (PARTITION BY stream), 0)
-) WHERE 'FIN' IN flags OR 'RST' IN flags GROUP BY stream;
+) LEFT JOIN alerts USING (stream) WHERE 'FIN' IN flags OR 'RST' IN flags
+ORDER BY stream, source IS DISTINCT FROM alerter, packet;
 
 -- The TCP stream of each message.
 CREATE TABLE streams AS
@@ -155,7 +165,7 @@ UNION ALL
 SELECT line, min(packet), min(at_time), NULL FROM traffic JOIN lines USING (line) WHERE api = 'connect' AND NOT is_copy
     GROUP BY line, stream
 UNION ALL
-SELECT DISTINCT line, closings.packet, closed_at, NULL
+SELECT DISTINCT line, closings.packet, cited_at, NULL
 FROM traffic JOIN lines USING (line) JOIN closings USING (stream) WHERE api = 'close'
 UNION ALL
 SELECT line, packet, seconds(time), NULL
