@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kafkascope_base::units::plural;
 use kafkascope_formats::capture_notes::{self, Count, counted, unreadable_packets};
-use kafkascope_pipeline::Summary;
+use kafkascope_pipeline::{HIDDEN_PROCESSES, Summary};
 use kafkascope_query::filter::Omissions;
 use kafkascope_traffic::capture::Overlap;
 use serde_json::{Value, json};
@@ -74,6 +74,7 @@ pub(super) fn text(summary: &Summary, has_keys: bool) -> Option<String> {
     let mut notes = if summary.stopped_early { faults } else { all_notes(summary, has_keys, faults) };
     notes.extend(summary.omissions.note_on_records());
     notes.extend(summary.missed.note());
+    notes.extend(summary.has_hidden_processes.then(|| HIDDEN_PROCESSES.to_owned()));
     notes.extend(merging_notes(summary));
     let unsearched = "malformed message(s) not searched for a repair (`show -m` searches any one)";
     notes.extend(counted(&[("", summary.unsearched, unsearched)]));

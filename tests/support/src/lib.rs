@@ -10,6 +10,7 @@
 #![allow(clippy::cast_sign_loss, clippy::cast_possible_wrap, reason = "lengths and counts in tests are small")]
 #![allow(missing_docs, clippy::return_self_not_must_use, reason = "only tests use it")]
 
+pub mod calls;
 pub mod capture;
 pub mod compare;
 pub mod encapsulation;

@@ -1,12 +1,14 @@
 //! Splits a capture into its blocks while it arrives, without decoding them.
 
 mod packets;
+mod times;
 
 use std::io::{self, Read};
 
-use kafkascope_traffic::capture::ByteOrder;
+use kafkascope_traffic::capture::{ByteOrder, own_blocks};
 
 pub(super) use self::packets::Links;
+pub(super) use self::times::PacketTimes;
 use crate::DEFAULT_SNAP_LENGTH;
 
 /// Bytes that are read at once, at most: all that the pipe from a capturing program can hold.
@@ -44,6 +46,8 @@ pub(super) enum Kind {
     Packet,
     /// The counts of an interface since the start of the capture.
     Statistics,
+    /// Says until when no packet has come.
+    Clock,
     Other,
 }
 
@@ -93,6 +97,16 @@ impl Blocks {
         self.buffer.get_mut(self.start..self.end).unwrap_or_default()
     }
 
+    /// Replaces the next block, which has a packet and this length, with one that says that packets are left out. Pcap has
+    /// no such block.
+    pub(super) fn interrupt(&mut self, length: usize) {
+        let mark = self.format.interruption().filter(|mark| mark.len() <= length).unwrap_or_default();
+        self.consume(length - mark.len());
+        if let Some(place) = self.unconsumed_mut().get_mut(..mark.len()) {
+            place.copy_from_slice(&mark);
+        }
+    }
+
     /// Removes up to `count` bytes from the start, and returns them.
     pub(super) fn consume(&mut self, count: usize) -> &[u8] {
         let start = self.start;
@@ -102,6 +116,11 @@ impl Blocks {
 }
 
 impl Format {
+    /// The block which says that packets are left out.
+    pub(super) fn interruption(self) -> Option<Vec<u8>> {
+        if let Self::PcapNg(order) = self { Some(own_blocks::interruption(order)) } else { None }
+    }
+
     /// Finds the next part and its length, if it is complete.
     pub(super) fn next(&mut self, bytes: &[u8]) -> Option<(Kind, usize)> {
         if *self == Self::Unknown || matches!(self, Self::Pcap(_)) && is_pcap_header(bytes) {
@@ -132,6 +151,7 @@ impl Format {
                     4 => Kind::Names,
                     5 => Kind::Statistics,
                     2 | 3 | 6 => Kind::Packet,
+                    own_blocks::CLOCK => Kind::Clock,
                     _ => Kind::Other,
                 };
                 (kind, length as usize)

@@ -5,19 +5,23 @@
 //! dumpcap or tcpdump is used. [`Place::start`] starts it on this host, in the network namespace of a process, or on
 //! another host. Its output is a [`Feed`], which can also be saved to files.
 //! A [`Relay`] keeps a recording independent of whatever shows its packets, and a [`Switch`] stops and starts both.
-//! An [`OwnLogin`] keeps our own password out of all of them.
+//! An [`OwnLogin`] keeps our own password out of all of them. On this host, an [`Annotator`] adds the clock, and the
+//! processes that a [`ClientFinder`] has found.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
 
 mod blocks;
+mod clients;
 mod clock;
+mod conversion;
 mod drops;
 mod error;
 mod filter;
 pub mod filter_syntax;
 mod listening;
+mod local;
 mod own_login;
 mod permission;
 mod piped;
@@ -39,6 +43,7 @@ use std::sync::{Arc, Mutex, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
+pub use clients::{ClientFinder, OpenClients, SocketEnds};
 pub use clock::Clock;
 use drops::Copies;
 pub use error::{FailureCause, LiveError, RecordingError, is_other_source};
@@ -49,6 +54,8 @@ use kafkascope_base::units::plural;
 use kafkascope_traffic::capture::LinkType;
 use kafkascope_traffic::pcapng::{self, Resolution};
 pub use listening::Listening;
+use local::Annotator;
+pub use local::CLOCK_INTERVAL;
 use own_login::Masked;
 pub use own_login::OwnLogin;
 pub use piped::{PipeFeed, PipeStop, is_pipe};
@@ -132,6 +139,8 @@ pub struct Stop(Arc<Capturing>);
 #[derive(Debug)]
 pub struct Feed {
     output: Masked<ProgramOutput>,
+    /// Set on this host.
+    annotator: Option<Box<Annotator>>,
     capturing: Arc<Capturing>,
     recorder: Option<Recorder>,
     ended: bool,
@@ -149,6 +158,8 @@ struct ProgramOutput {
     /// Remaining time and number of bytes for a program that was asked to end.
     patience: Duration,
     rest: u64,
+    /// A read fails with [`io::ErrorKind::TimedOut`] after [`local::SILENCE`].
+    reports_silence: bool,
 }
 
 /// The capturing program.
@@ -170,7 +181,7 @@ struct Capturing {
 
 /// Time for a program to end after it was asked to, or after it has closed its output.
 const GRACE: Duration = Duration::from_secs(2);
-/// Interval for checking whether a silent program was asked to end.
+/// Interval for checking whether a process has ended.
 const TICK: Duration = Duration::from_millis(200);
 /// A program that is silent for this time has no packets queued.
 const SILENCE: Duration = Duration::from_millis(20);
@@ -229,7 +240,16 @@ fn list(tool: &Tool) -> Result<Vec<String>, LiveError> {
 
 impl Live {
     fn start(options: &LiveOptions, is_over: IsOver<'_>) -> Result<Self, LiveError> {
-        Self::start_any(&format!("capture on {}", options.interface), tool::installed(), options, is_over)
+        let live = Self::start_any(&format!("capture on {}", options.interface), tool::installed(), options, is_over)?;
+        Ok(live.annotated(None, options))
+    }
+
+    /// For a capture on this host, in the network namespace of a process or else in our own.
+    fn annotated(mut self, namespace_of: Option<u32>, options: &LiveOptions) -> Self {
+        let finder = ClientFinder::start(namespace_of, Clock::System);
+        self.feed.annotator = Some(Box::new(Annotator::new(&self.capturing.tool, options, finder)));
+        self.feed.output.source.reports_silence = true;
+        self
     }
 
     /// Starts a capture in the network namespace of a process. When the process ends, so does the feed.
@@ -241,7 +261,8 @@ impl Live {
             let message = "kafkascope-capture is missing; install it next to kafkascope".to_owned();
             return Err(LiveError::Failed { what, message, cause: FailureCause::Other });
         };
-        let live = Self::start_any(&what, tools, options, is_over)?;
+        let namespace_of = Some(process.id()).filter(|_| !process.shares_network());
+        let live = Self::start_any(&what, tools, options, is_over)?.annotated(namespace_of, options);
         // The capture keeps the namespace alive, so it would stay silent after the end of a container.
         let watched = Arc::downgrade(&live.capturing);
         threads::spawn(move || {
@@ -314,8 +335,10 @@ impl Live {
             patience: program.grace(),
             // The content of the system's buffer, with headers.
             rest: (u64::from(options.buffer) << 21).saturating_add(underway),
+            reports_silence: false,
         };
-        let feed = Feed { output: Masked::new(output), capturing: capturing.clone(), recorder: None, ended: false };
+        let output = Masked::new(output);
+        let feed = Feed { output, annotator: None, capturing: capturing.clone(), recorder: None, ended: false };
         Ok(Self { capturing, feed })
     }
 
@@ -332,6 +355,9 @@ impl Live {
     /// Saves all packets to files.
     pub fn record(&mut self, mut recorder: Recorder, options: &LiveOptions) {
         recorder.describe(options);
+        if let Some(finder) = self.feed.annotator.as_ref().and_then(|annotator| annotator.finder()) {
+            recorder.repeat_clients(finder.open_clients());
+        }
         self.feed.recorder = Some(recorder);
     }
 
@@ -401,13 +427,17 @@ impl Read for Feed {
         if self.ended || buffer.is_empty() {
             return Ok(0);
         }
-        let count = self.output.read(buffer)?;
+        let count = match &mut self.annotator {
+            Some(annotator) => annotator.read(&mut self.output, buffer)?,
+            None => self.output.read(buffer)?,
+        };
         if count == 0 {
             self.ended = true;
             self.output.source.stdout = None;
             let failure = self.capturing.failure();
             if let Some((recorder, drops @ 1..)) = self.recorder.as_mut().zip(self.capturing.reported_drops()) {
-                recorder.add_drops(drops).map_err(RecordingError::wrap)?;
+                let conversion = self.annotator.as_ref().map(|annotator| &annotator.conversion);
+                recorder.add_drops(drops, conversion).map_err(RecordingError::wrap)?;
             }
             self.recorder.as_mut().map_or(Ok(()), Recorder::finish).map_err(RecordingError::wrap)?;
             return failure.map_or(Ok(0), |failure| Err(io::Error::other(failure)));
@@ -462,7 +492,7 @@ impl ProgramOutput {
             let Some(stdout) = &mut self.stdout else { return Ok(0) };
             let was_stopped = self.capturing.is_stopped();
             let start = Instant::now();
-            let is_there = wait_for(stdout, self.patience.min(TICK));
+            let is_there = wait_for(stdout, self.patience.min(local::SILENCE));
             if start.elapsed() >= SILENCE {
                 self.capturing.is_caught_up.store(true, Ordering::Relaxed);
             }
@@ -472,6 +502,10 @@ impl ProgramOutput {
             }
             if is_there {
                 return stdout.read(buffer);
+            }
+            // A signal can end the wait early, and a program that ends no longer captures.
+            if self.reports_silence && start.elapsed() >= local::SILENCE && !self.capturing.is_stopped() {
+                return Err(io::ErrorKind::TimedOut.into());
             }
         }
     }

@@ -1,6 +1,5 @@
 //! Saves live packets to files.
 
-mod conversion;
 mod keeper;
 mod numbering;
 mod topics;
@@ -11,20 +10,20 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 use kafkascope_os::files::{Lock, Output, Readers, Replace, folder_of};
-use kafkascope_traffic::capture::Packet;
 use kafkascope_traffic::capture::drops::CountsPerFile;
+use kafkascope_traffic::capture::{Packet, own_blocks};
 use kafkascope_traffic::pcapng;
 use kafkascope_traffic::stream::OpenHellos;
 
-use self::conversion::Conversion;
 use self::keeper::Keeping;
 pub use self::keeper::{Keeper, Kept};
 use self::numbering::{Earlier, number_of, numbered};
 use self::topics::SavedTopics;
 pub use self::topics::TopicSaver;
 use super::blocks::{Format, Kind, Links};
-use super::switch::Gate;
-use super::{LiveOptions, Switch, lock};
+use super::conversion::Conversion;
+use super::switch::{Gate, Verdict};
+use super::{LiveOptions, OpenClients, Switch, lock};
 
 /// Writes a live capture to a file or a ring of files, as pcapng.
 ///
@@ -69,7 +68,9 @@ struct Writer {
     /// Repeated in each further file of a ring, so that it can be decrypted by itself.
     hellos: OpenHellos,
     topics: SavedTopics,
-    /// The bytes of hellos and topics. They don't count for the size of the ring: they could leave no room for packets.
+    /// Repeated in each further file too.
+    clients: OpenClients,
+    /// The bytes of hellos, topics and clients. They don't count for the size of the ring: they could leave no room for packets.
     repeated_bytes: u64,
     gate: Gate,
     counts: CountsPerFile,
@@ -123,6 +124,7 @@ impl Recorder {
             links: Links::default(),
             hellos: OpenHellos::default(),
             topics: SavedTopics::default(),
+            clients: OpenClients::default(),
             repeated_bytes: 0,
             gate: Gate::default(),
             counts: CountsPerFile::default(),
@@ -173,9 +175,16 @@ impl Recorder {
     }
 
     /// Saves the number of dropped packets that such a program reports at its end. In a ring, nothing tells which file lacks them.
-    pub(super) fn add_drops(&mut self, drops: u64) -> io::Result<()> {
+    /// `earlier` is the conversion that the packets have been through, if there is one.
+    pub(super) fn add_drops(&mut self, drops: u64, earlier: Option<&Conversion>) -> io::Result<()> {
         let mut writer = lock(&self.writer);
-        if writer.ring.is_some() { Ok(()) } else { writer.take_or_fail(&self.conversion.statistics(drops)) }
+        let statistics = earlier.unwrap_or(&self.conversion).statistics(drops);
+        if writer.ring.is_some() { Ok(()) } else { writer.take_or_fail(&statistics) }
+    }
+
+    /// Starts each further file with the processes of the connections that are open then.
+    pub fn repeat_clients(&mut self, clients: OpenClients) {
+        lock(&self.writer).clients = clients;
     }
 
     /// Writes no packets that are captured while this switch is stopped.
@@ -240,10 +249,16 @@ impl Writer {
         let (mut from, mut to, mut ends) = (0, 0, Vec::new());
         while let Some((kind, length)) = self.format.next(bytes.get(to..).unwrap_or_default()) {
             let block = bytes.get(to..to + length).unwrap_or_default();
-            if self.gate.discards(self.format, kind, block) {
+            let verdict = self.gate.judge(self.format, kind, block);
+            if verdict != Verdict::Keep {
                 if from < to {
                     self.write(bytes.get(from..to).unwrap_or_default(), &ends)?;
                     ends.clear();
+                }
+                if let Some(mark) =
+                    self.format.interruption().filter(|_| verdict == Verdict::Interrupt && !self.is_sealed)
+                {
+                    self.write(&mark, &[])?;
                 }
                 to += length;
                 from = to;
@@ -326,6 +341,13 @@ impl Writer {
         self.write(&block, &[])
     }
 
+    fn write_clients(&mut self) -> io::Result<()> {
+        let Format::PcapNg(order) = self.format else { return Ok(()) };
+        let blocks = own_blocks::local_clients(&self.clients.all(), order);
+        self.repeated_bytes += blocks.len() as u64;
+        self.write(&blocks, &[])
+    }
+
     fn is_full(&self, more: u64) -> bool {
         let size = self.written.saturating_sub(self.repeated_bytes).saturating_add(more);
         self.has_packets && self.ring.is_some_and(|ring| size > ring.size)
@@ -371,6 +393,7 @@ impl Writer {
         self.counts.begin_file();
         self.append_topics()?;
         self.write_hellos(&self.hellos.lines())?;
+        self.write_clients()?;
         self.keeping.as_mut().map_or(Ok(()), |keeping| keeping.follow(&path, self.number))
     }
 

@@ -10,7 +10,6 @@
 
 #[cfg(test)]
 mod tests;
-mod times;
 
 use std::io::{self, Read, Write};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,8 +17,7 @@ use std::sync::{Arc, Mutex};
 
 use kafkascope_base::time::Time;
 
-use self::times::PacketTimes;
-use super::blocks::{Blocks, Format, Kind};
+use super::blocks::{Blocks, Format, Kind, PacketTimes};
 use super::{Clock, lock};
 
 /// Decides whether packets are kept. All clones are the same switch, which is on at first.
@@ -51,6 +49,17 @@ struct Change {
 pub(super) struct Gate {
     pub(super) switch: Switch,
     times: PacketTimes,
+    /// It has discarded the last packet.
+    is_discarding: bool,
+}
+
+/// What a [`Gate`] does with a block.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Verdict {
+    Keep,
+    Discard,
+    /// Discard it, and say so in its place. Otherwise, a request whose response is discarded would seem to wait for ever.
+    Interrupt,
 }
 
 /// A capture without the packets that are captured while its [`Switch`] is stopped.
@@ -91,12 +100,7 @@ impl Switch {
 
     /// Puts the switch into a capture.
     pub fn control<R: Read>(&self, source: R) -> Switched<R> {
-        Switched {
-            source,
-            gate: Gate { switch: self.clone(), times: PacketTimes::default() },
-            blocks: Blocks::new(),
-            kept: 0,
-        }
+        Switched { source, gate: Gate { switch: self.clone(), ..Gate::default() }, blocks: Blocks::new(), kept: 0 }
     }
 }
 
@@ -130,12 +134,21 @@ impl History {
 }
 
 impl Gate {
-    /// Whether a block is a packet that was captured while the switch was stopped.
-    pub(super) fn discards(&mut self, format: Format, kind: Kind, block: &[u8]) -> bool {
+    pub(super) fn judge(&mut self, format: Format, kind: Kind, block: &[u8]) -> Verdict {
         if kind != Kind::Packet {
             self.times.learn(format, kind, block);
-            return false;
+            return if kind == Kind::Clock && self.switch.is_stopped() { Verdict::Discard } else { Verdict::Keep };
         }
+        let is_discarded = self.was_stopped(format, block);
+        match (std::mem::replace(&mut self.is_discarding, is_discarded), is_discarded) {
+            (_, false) => Verdict::Keep,
+            (false, true) => Verdict::Interrupt,
+            (true, true) => Verdict::Discard,
+        }
+    }
+
+    /// Whether the packet in a block was captured while the switch was stopped.
+    fn was_stopped(&self, format: Format, block: &[u8]) -> bool {
         let history = lock(&self.switch.0.history);
         if let [unchanged] = history.changes.as_slice() {
             return unchanged.is_stopped;
@@ -153,11 +166,14 @@ impl<R: Read> Switched<R> {
             && let Some((kind, length)) = self.blocks.next()
         {
             let block = self.blocks.unconsumed().get(..length).unwrap_or_default();
-            if self.gate.discards(self.blocks.format(), kind, block) {
+            let verdict = self.gate.judge(self.blocks.format(), kind, block);
+            match verdict {
+                Verdict::Keep => self.kept = length,
+                Verdict::Discard => _ = self.blocks.consume(length),
+                Verdict::Interrupt => self.blocks.interrupt(length),
+            }
+            if verdict != Verdict::Keep && kind == Kind::Packet {
                 self.gate.switch.0.discarded.fetch_add(1, Ordering::Relaxed);
-                self.blocks.consume(length);
-            } else {
-                self.kept = length;
             }
         }
         self.kept > 0

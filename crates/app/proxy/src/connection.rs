@@ -54,7 +54,7 @@ struct Connection<'c, H> {
 pub(super) fn forward(host: &impl Host, client: &TcpStream, upstream: Upstream, name: &Address) -> io::Result<()> {
     let Upstream { reader, writer, socket } = upstream;
     client.set_nodelay(true)?;
-    let tapped = host.tap().open(client.peer_addr()?, socket.peer_addr()?, name);
+    let tapped = host.tap().open(client.peer_addr()?, client.local_addr()?, socket.peer_addr()?, name);
     let (pending, is_closing) = Default::default();
     let connection = Connection { host, client, broker: &socket, name, tapped, pending, is_closing };
     let ((requests_end, requests_ended), (responses_end, responses_ended)) = (channel(), channel());

@@ -4,6 +4,7 @@
 //! reads the [`Feed`]: it generates [`packets`], and saves them if there is a recording, usually after
 //! [`masking`] their secrets.
 
+mod annotations;
 mod feed;
 mod masking;
 mod packets;
@@ -14,7 +15,7 @@ mod tests;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use kafkascope_live::Clock;
+use kafkascope_live::{Clock, SocketEnds};
 use kafkascope_os::notes::Notes;
 use kafkascope_protocol::protocol::Side;
 
@@ -50,9 +51,16 @@ impl Tap {
         (tap.clone(), Feed::new(tap, limits))
     }
 
-    /// A client is connected to a broker, whose address is `broker` and which goes by `name`.
-    pub(crate) fn open(&self, client: SocketAddr, broker: SocketAddr, name: &Address) -> TappedConnection {
-        let ends = Box::new(queue::Ends::new(client, broker, &name.host));
+    /// A client is connected through our address `proxy` to a broker, whose address is `broker` and which goes by `name`.
+    pub(crate) fn open(
+        &self,
+        client: SocketAddr,
+        proxy: SocketAddr,
+        broker: SocketAddr,
+        name: &Address,
+    ) -> TappedConnection {
+        let socket = Some(SocketEnds { local: client, remote: proxy });
+        let ends = Box::new(queue::Ends { socket, ..queue::Ends::new(client, broker, &name.host) });
         TappedConnection { queue: Arc::clone(&self.queue), number: self.queue.begin(Event::Open(ends)) }
     }
 

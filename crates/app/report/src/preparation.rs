@@ -137,8 +137,9 @@ impl<'p> Preparation<'p> {
             return if needs_names { inference::topics_on_demand(input, catalog) } else { input };
         }
         let inferrer = inference::for_stream(catalog, needs_names, needs_groups);
-        if inferrer.is_some() || self.prints_at_end {
-            let matcher = input.filter.as_ref().filter(|matcher| matcher.filter().needs_inferences());
+        let may_judge_early = |filter: &Filter| filter.needs_inferences() || filter.asks_for_processes();
+        let matcher = input.filter.as_ref().filter(|matcher| may_judge_early(matcher.filter()));
+        if inferrer.is_some() || matcher.is_some() || self.prints_at_end {
             let counter = LateNameCounter::new(matcher.map(Matcher::for_thread), inferrer, self.shows_groups);
             input.late_names = Some(if self.prints_at_end { counter.with_early_messages() } else { counter });
         }

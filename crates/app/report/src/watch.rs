@@ -10,6 +10,7 @@ use kafkascope_models::analysis::{Analysis, AnalysisPart, AnalysisRenderer, Wind
 use kafkascope_models::observation::Needs;
 use kafkascope_pipeline::{self as pipeline, Input, Report, Summary, Unit};
 use kafkascope_traffic::capture::Notice;
+use kafkascope_traffic::conversation::OpenRequests;
 use kafkascope_traffic::stream::{Spans, Transport};
 
 /// A view takes at most 1/`TIME_SHARE` of the time, averaged over [`BURST`].
@@ -51,6 +52,7 @@ pub(crate) fn watch<'p>(
         start: None,
         replenished: Instant::now(),
         viewed: Time::default(),
+        had_unanswered: false,
         view,
         out,
     };
@@ -69,6 +71,7 @@ struct Watch<'o, 'p> {
     replenished: Instant,
     /// Time of the capture at the last update.
     viewed: Time,
+    had_unanswered: bool,
 }
 
 impl Watch<'_, '_> {
@@ -126,6 +129,18 @@ impl<'p> Report<'p> for Watch<'_, 'p> {
     fn transport(&mut self, transport: Arc<Transport>) -> io::Result<()> {
         self.window.transport(transport)?;
         self.update(false)?;
+        self.out.flush()
+    }
+
+    /// Other views have no use for them.
+    fn follows_open_requests(&self) -> bool {
+        self.period().is_some()
+    }
+
+    fn open_requests(&mut self, open: &OpenRequests) -> io::Result<()> {
+        self.window.open_requests(open)?;
+        let had_unanswered = std::mem::replace(&mut self.had_unanswered, open.unanswered().next().is_some());
+        self.update(!had_unanswered)?;
         self.out.flush()
     }
 

@@ -149,6 +149,7 @@ impl Screen<'_> {
             has_focus: context.has_focus(Pane::List),
             sorted_by: list.sorted_by(),
             start: self.input.status().first,
+            open_requests: &self.input.status().open_requests,
             counterpart: list.pane().counterpart,
             marks: list.marks(),
             rows: list.selected_rows(),

@@ -43,6 +43,7 @@ mod filter;
 mod first_screen;
 mod folded;
 mod forgetting;
+mod hangs;
 mod history;
 mod input;
 mod live;

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Side;
-use kafkascope_traffic::conversation::{Event, Unanswered};
+use kafkascope_traffic::conversation::{Event, OpenRequests, Standing, Unanswered};
 
 pub use self::filter::ExchangeFilter;
 pub use self::in_order::{InOrder, Listed};
@@ -48,6 +48,10 @@ pub struct Exchange<T> {
     copies: Vec<u64>,
     /// It is such a copy.
     is_undecided: bool,
+    /// Its request was [returned](Exchanges::return_unanswered) before it was complete.
+    was_returned: bool,
+    /// For a late response: its request, which was returned before.
+    earlier_request: Option<Box<Link>>,
 }
 
 /// What became of a request.
@@ -83,10 +87,10 @@ impl Outcome {
             Self::Answered => answered,
             Self::NotRequested => not_requested,
             Self::Unanswered(Unanswered::NotCaptured, _) => not_captured,
-            Self::Unanswered(Unanswered::Closed, _) => closed,
+            Self::Unanswered(Unanswered::Closed { .. }, _) => closed,
             Self::Unanswered(Unanswered::Skipped, _) => skipped,
-            Self::Unanswered(Unanswered::EndOfCapture, _) => end_of_capture,
-            Self::Pending => pending,
+            Self::Unanswered(Unanswered::EndOfCapture(_), _) => end_of_capture,
+            Self::Pending | Self::Unanswered(Unanswered::Waiting(_), _) => pending,
         }
     }
 
@@ -94,22 +98,35 @@ impl Outcome {
     pub fn instead_of_response(self) -> &'static str {
         match self {
             Self::Answered => "",
-            Self::Unanswered(Unanswered::Closed, _) => "no answer, connection closed",
-            Self::Pending => "response pending",
+            Self::Unanswered(Unanswered::Closed { .. }, _) => "no answer, connection closed",
+            Self::Unanswered(reason, _) if reason.standing() == Some(Standing::CutOff) => "no answer, broker closed",
+            Self::Unanswered(Unanswered::EndOfCapture(_), _) if self.is_unanswered() => "no answer, capture ended",
+            Self::Unanswered(Unanswered::Waiting(_), _) if self.is_unanswered() => "no answer yet",
+            Self::Pending | Self::Unanswered(Unanswered::Waiting(_), _) => "response pending",
             _ => self.name(),
         }
     }
 
-    /// Whether the client certainly got no response, although it wanted one.
+    /// Whether no response can come any more, whoever has ended the wait.
     pub fn is_lost(self) -> bool {
-        matches!(self, Self::Unanswered(Unanswered::Closed | Unanswered::Skipped, _))
+        matches!(self, Self::Unanswered(Unanswered::Closed { .. } | Unanswered::Skipped, _))
+    }
+
+    /// See [`Unanswered::is_unanswered`].
+    pub fn is_unanswered(self) -> bool {
+        matches!(self, Self::Unanswered(reason, _) if reason.is_unanswered())
+    }
+
+    /// Whether the connection was still waiting for the response when it was last seen.
+    pub fn is_open(self) -> bool {
+        matches!(self, Self::Pending | Self::Unanswered(Unanswered::EndOfCapture(_) | Unanswered::Waiting(_), _))
     }
 }
 
 impl<T> Exchange<T> {
     fn new(request: Option<Box<Half<T>>>, response: Option<Box<Half<T>>>, outcome: Outcome) -> Self {
-        let copies = Vec::new();
-        Self { request, response, outcome, resends: None, resent_as: None, copies, is_undecided: false }
+        let (resends, resent_as, copies, is_undecided, was_returned, earlier_request) = Default::default();
+        Self { request, response, outcome, resends, resent_as, copies, is_undecided, was_returned, earlier_request }
     }
 
     pub fn request(&self) -> Option<&T> {
@@ -122,6 +139,16 @@ impl<T> Exchange<T> {
 
     pub fn halves(&self) -> impl Iterator<Item = &Half<T>> {
         self.request.as_deref().into_iter().chain(self.response.as_deref())
+    }
+
+    /// The messages that decide whether it matches a filter.
+    fn links(&self) -> impl Iterator<Item = &Link> {
+        self.earlier_request.as_deref().into_iter().chain(self.halves().map(|half| &half.link))
+    }
+
+    /// Whether it only has the response to a request that was [returned](Exchanges::return_unanswered) before.
+    pub fn is_late_response(&self) -> bool {
+        self.earlier_request.is_some()
     }
 
     /// The text in place of a request. One that wasn't waited for, as with `acks=0`, is an exchange of its own.
@@ -143,15 +170,20 @@ impl<T> Exchange<T> {
 
     /// What the fields of filters ask about it.
     pub fn facts(&self) -> ExchangeFacts {
-        let outcome = if self.request.is_some() { self.outcome.name() } else { self.instead_of_request() };
+        let has_request = self.request.is_some() || self.is_late_response();
+        let outcome = if has_request { self.outcome.name() } else { self.instead_of_request() };
         let resends = self.resends.map(|resend| resend.request);
         ExchangeFacts { is_unanswered: self.is_unanswered(), resends, outcome }
     }
 
-    /// Whether the client got no response, or gave up waiting for one.
+    /// Whether the broker has left the client without a response. A resend shows that before the wait is over.
     pub fn is_unanswered(&self) -> bool {
-        let is_open = matches!(self.outcome, Outcome::Pending | Outcome::Unanswered(Unanswered::EndOfCapture, _));
-        self.outcome.is_lost() || is_open && self.resent_as.is_some()
+        self.outcome.is_unanswered() || self.outcome.is_open() && self.resent_as.is_some()
+    }
+
+    /// Whether the client no longer waits for the response, and hasn't got it.
+    pub fn is_given_up(&self) -> bool {
+        self.outcome.is_lost() || self.outcome.is_open() && self.resent_as.is_some()
     }
 
     fn size(&self) -> usize {
@@ -200,14 +232,55 @@ impl<T> Exchanges<T> {
         }
     }
 
+    /// Shows an exchange that still waits as it would be with an outcome.
+    pub fn preview<R>(
+        &mut self,
+        request: u64,
+        outcome: Outcome,
+        look: impl FnOnce(&mut Exchange<T>) -> R,
+    ) -> Option<R> {
+        let exchange = self.open.get_mut(&request).filter(|exchange| exchange.outcome == Outcome::Pending)?;
+        exchange.outcome = outcome;
+        let result = look(exchange);
+        exchange.outcome = Outcome::Pending;
+        Some(result)
+    }
+
+    /// Returns each unanswered request of live traffic at once, and only once. Its response may follow by itself.
+    pub fn return_unanswered(&mut self, open: &OpenRequests)
+    where
+        T: Default,
+    {
+        for (request, reason, until) in open.unanswered() {
+            let early = self.preview(request, Outcome::Unanswered(reason, until), |exchange| {
+                let half = exchange.request.as_mut().filter(|_| !exchange.was_returned)?;
+                let request = Half { link: half.link.clone(), data: std::mem::take(&mut half.data), size: half.size };
+                exchange.was_returned = true;
+                let Exchange { outcome, resends, resent_as, .. } = *exchange;
+                Some(Exchange { resends, resent_as, ..Exchange::new(Some(Box::new(request)), None, outcome) })
+            });
+            self.complete.extend(early.flatten());
+        }
+    }
+
     /// Stops waiting for responses.
     pub fn finish(&mut self) {
         while self.give_up_oldest() {}
     }
 
     /// The next complete exchange.
+    #[inline]
     pub fn pop(&mut self) -> Option<Exchange<T>> {
-        self.complete.pop_front()
+        loop {
+            let mut exchange = self.complete.pop_front()?;
+            if !exchange.was_returned {
+                return Some(exchange);
+            }
+            if exchange.response.is_some() {
+                exchange.earlier_request = exchange.request.take().map(|half| Box::new(half.link));
+                return Some(exchange);
+            }
+        }
     }
 
     /// The numbers of the requests that are waited for, from one on.

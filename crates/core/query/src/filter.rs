@@ -37,6 +37,7 @@ mod omissions;
 mod packets;
 mod parser;
 mod printed;
+mod process;
 pub mod record;
 pub(crate) mod record_reader;
 mod resource;

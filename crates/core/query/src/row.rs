@@ -116,6 +116,14 @@ impl Row {
         self.ends.iter_mut().skip(Cell::Notes as usize).for_each(|end| *end += added);
     }
 
+    /// Takes back a note that was added.
+    pub fn remove_note(&mut self, note: &str) {
+        if self.get(Cell::Notes).contains(note) {
+            let others: Vec<&str> = self.get(Cell::Notes).split(", ").filter(|other| *other != note).collect();
+            self.replace(Cell::Notes, &others.join(", "));
+        }
+    }
+
     /// A name or a member id can look like a topic id, so only those count that the summary has looked up in vain.
     fn find_topic_ids(&mut self, topics: &TopicNames) {
         let ends_word = |letter: char| !letter.is_ascii_alphanumeric() && !matches!(letter, '-' | '_');

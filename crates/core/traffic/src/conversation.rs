@@ -16,7 +16,8 @@
 //!   requests from before the capture wait for the first request of their connection, which shows their client and helps
 //!   to identify their API. They don't wait if the client seems not to be captured at all.
 //! - **Unanswered requests** are reported when their connection ends, or soon after a later request was answered.
-//!   Whether the response may have been in a gap is known from the bytes between the neighboring responses.
+//!   Whether the response may have been in a gap is known from the bytes between the neighboring responses. On live
+//!   traffic, the same judgment gives the [`OpenRequests`] (see `connection::overdue`).
 //! - **Gaps**: a frame with missing bytes is decoded up to the gap, once its end is reached. If its size shows where
 //!   the next frame starts, decoding goes on there; otherwise the next frame is searched for and marked as inferred.
 //!   If the bytes after that frame can't be the next one, the search goes on.
@@ -59,6 +60,7 @@ mod stream;
 mod throttle;
 mod timing;
 mod topics;
+mod unanswered;
 mod unawaited;
 mod undecided;
 
@@ -67,15 +69,14 @@ pub use buffers::SharedBuffer;
 pub use connection_event::{ConnectionEvent, ConnectionEventKind, Event, Item, TLS, UNKNOWN_PROTOCOL};
 pub use context::request_context;
 pub use endpoint::{Endpoint, EndpointError};
-pub use message::{
-    AnsweredRequest, Envelope, Message, MessageKind, OwnedMessage, Unanswered, chunks_before, wire_size,
-};
+pub use message::{AnsweredRequest, Envelope, Message, MessageKind, OwnedMessage, chunks_before, wire_size};
 pub use proxy::ProxyCounters;
 pub use session::MessageReader;
 pub use shared::{Counters, MessageSink, Options};
 pub use stream::{Chunk, is_placeholder};
 pub use timing::{MIN_WAIT, Timing, Wait};
 pub use topics::names_metadata_log;
+pub use unanswered::{MAX_DUE, MIN_TIMEOUT, OpenRequests, Standing, Unanswered};
 
 #[cfg(test)]
 mod tests;

@@ -9,7 +9,8 @@ use std::net::IpAddr;
 
 use kafkascope_base::time::Time;
 
-use crate::capture::{ByteOrder, HELLOS, LinkType, PacketDirection};
+use crate::capture::own_blocks::HELLOS;
+use crate::capture::{ByteOrder, LinkType, PacketDirection};
 
 pub use captured::CapturedPackets;
 pub use comments::{comment_block, header_with_comments};
@@ -199,8 +200,13 @@ fn packet_of_interface(
 
 /// Returns a block with the lines of [`OpenHellos`](crate::stream::OpenHellos), for a section with this byte order.
 pub fn hellos(lines: &str, order: ByteOrder) -> Vec<u8> {
+    text_block(HELLOS, lines, order)
+}
+
+/// Returns a block of one of our [own types](crate::capture::own_blocks), for a section with this byte order.
+pub(crate) fn text_block(kind: u32, lines: &str, order: ByteOrder) -> Vec<u8> {
     let padding = "\n".repeat(lines.len().next_multiple_of(4) - lines.len());
-    comments::block(HELLOS, [lines, &padding].concat().as_bytes(), order)
+    comments::block(kind, [lines, &padding].concat().as_bytes(), order)
 }
 
 /// Writes a block in little-endian byte order, with its length before and after the contents. `out` must only contain

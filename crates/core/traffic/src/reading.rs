@@ -5,7 +5,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use kafkascope_base::time::Time;
 
 use crate::capture::{Backlog, Captures, Damage, Flow, Load, Packet};
-use crate::conversation::{MessageReader, MessageSink};
+use crate::conversation::{MessageReader, MessageSink, OpenRequests};
 use crate::pcapng::PacketBuilder;
 use crate::stream::{MAX_SILENCE, Silence};
 
@@ -13,6 +13,8 @@ use crate::stream::{MAX_SILENCE, Silence};
 const TICK: Duration = Duration::from_millis(50);
 /// Time between two looks at all waits of a stream.
 const CHECK_INTERVAL: i64 = 500 * Time::MILLISECOND;
+/// Time between two looks at the open requests of live traffic.
+const REVIEW_INTERVAL: i64 = 200 * Time::MILLISECOND;
 
 /// Captures that are being read.
 pub struct Reading<'p, S> {
@@ -23,6 +25,8 @@ pub struct Reading<'p, S> {
     state: State,
     backlog: Option<Backlog>,
     clock: Clock,
+    /// Set if the sink follows open requests.
+    review: Option<Review>,
 }
 
 /// Measures time in a stream, where a packet may never come to show that a wait is over.
@@ -34,6 +38,16 @@ struct Clock {
     quiet: i64,
     /// The [`CHECK_INTERVAL`] in which the waits were last looked at.
     checked: i64,
+}
+
+/// The last look at the open requests.
+#[derive(Default)]
+struct Review {
+    /// Its [`REVIEW_INTERVAL`].
+    interval: i64,
+    had_requests: bool,
+    /// See [`LocalClients::changes`](crate::capture::LocalClients::changes).
+    local_clients: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -79,6 +93,17 @@ pub trait PacketSink<'p>: MessageSink<'p> {
     fn holds_results(&self) -> bool {
         false
     }
+
+    /// Whether it wants [`PacketSink::open_requests`].
+    fn follows_open_requests(&self) -> bool {
+        false
+    }
+
+    /// Called several times in each second of live traffic. That includes seconds without packets, as far as the capture
+    /// vouches for them.
+    fn open_requests(&mut self, open: OpenRequests) {
+        let _ = open;
+    }
 }
 
 impl<'p, S: PacketSink<'p>> Reading<'p, S> {
@@ -87,7 +112,13 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
         messages.use_names(captures.names().clone());
         messages.use_log(captures.log);
         messages.are_slices = captures.have_comment(PacketBuilder::COMMENT);
-        Self { backlog: captures.backlog(), captures, messages, state: State::New, clock: Clock::default() }
+        if captures.may_have_secrets()
+            && let Some(opener) = captures.opener()
+        {
+            captures.names().local_clients().read_ahead_with(opener);
+        }
+        let review = messages.sink().follows_open_requests().then(Review::default);
+        Self { backlog: captures.backlog(), captures, messages, state: State::New, clock: Clock::default(), review }
     }
 
     /// Processes the next packet, or the buffered data after the last one.
@@ -134,11 +165,17 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
                 self.state = State::Announced;
                 self.check_waits();
                 let is_waiting = self.messages.sink().holds_results();
-                Some(Step::Waiting { is_stalled: self.messages.release_if_stalled(&mut self.captures, is_waiting) })
+                let is_stalled = self.messages.release_if_stalled(&mut self.captures, is_waiting);
+                self.review_requests(self.messages.now());
+                Some(Step::Waiting { is_stalled })
+            }
+            State::Arriving => {
+                self.review_requests(self.messages.now());
+                None
             }
             State::Announced => self.wait(),
             State::AtLimit | State::Finished => Some(Step::End),
-            State::Files | State::Arriving => None,
+            State::Files => None,
         }
     }
 
@@ -149,12 +186,43 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
             return None;
         }
         self.clock.quiet = self.clock.quiet.saturating_add(TICK.as_nanos() as i64);
-        Some(if self.check_waits() { Step::Waiting { is_stalled: true } } else { Step::Quiet })
+        let has_checked = self.check_waits();
+        let has_news = self.captured_until().is_some_and(|now| self.review_requests(now));
+        Some(if has_checked || has_news { Step::Waiting { is_stalled: true } } else { Step::Quiet })
+    }
+
+    /// The time until which no further packet was captured. Only a source on this host knows that: in a pipe or on the
+    /// way from another host, packets can be stuck for any time.
+    fn captured_until(&self) -> Option<Time> {
+        if !self.captures.must_keep_up() {
+            return None;
+        }
+        let last_packet = self.messages.now();
+        Some(self.captures.clocks().map(|(_, time)| time).min().map_or(last_packet, |time| time.max(last_packet)))
+    }
+
+    /// Passes the open requests to the sink, from time to time. Returns whether anything may have changed.
+    #[inline]
+    fn review_requests(&mut self, now: Time) -> bool {
+        let Some(review) = &mut self.review else { return false };
+        let interval = now.period(REVIEW_INTERVAL);
+        if std::mem::replace(&mut review.interval, interval) == interval || !self.captures.is_current(now) {
+            return false;
+        }
+        let open = self.messages.open_requests(now);
+        let local_clients = self.captures.names().local_clients().changes();
+        let next = Review { interval, had_requests: !open.waits.is_empty(), local_clients };
+        let has_news = review.had_requests || next.had_requests || review.local_clients != local_clients;
+        *review = next;
+        self.messages.sink().open_requests(open);
+        has_news || self.messages.has_new_transports()
     }
 
     /// Whether the next wait for input must be limited. That costs a thread, so other waits aren't.
     fn needs_clock(&mut self) -> bool {
-        self.captures.has_poll() || self.clock.quiet <= MAX_SILENCE + CHECK_INTERVAL && self.messages.is_waiting()
+        self.captures.has_poll()
+            || self.review.is_some() && self.captures.must_keep_up()
+            || self.clock.quiet <= MAX_SILENCE + CHECK_INTERVAL && self.messages.is_waiting()
     }
 
     /// Ends the waits that are overdue, from time to time. Returns whether it has looked at them.
@@ -199,6 +267,9 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
             self.state = State::Finished;
             for secrets in self.captures.last_secrets() {
                 self.messages.learn(secrets);
+            }
+            for (capture, end) in self.captures.clocks() {
+                self.messages.extend_capture(capture, end);
             }
             self.messages.finish();
         }

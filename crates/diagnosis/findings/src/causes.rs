@@ -1,5 +1,6 @@
 //! Decides which cases follow from others. The page of a rule lists its possible causes.
 
+use std::collections::BTreeSet;
 use std::iter::successors;
 use std::net::{IpAddr, SocketAddr};
 
@@ -58,14 +59,27 @@ impl Causes {
     pub(crate) fn of(cases: &[Case], cluster: &dyn Fn(&Case) -> Option<ClusterKey>) -> Self {
         let search = Search::new(cases, cluster);
         // A case that is replaced can't be named as a cause, so the replacements are found first.
-        let replacement = |position| search.first_cause(position, &|possible| possible.replaces, &Self(Vec::new()));
+        let none = Self(Vec::new());
+        let replacement = |position| search.first_cause(position, &|possible| possible.replaces, &none, &none);
         let replacements = Self((0..cases.len()).map(replacement).collect());
-        let cause = |position| {
-            replacements
-                .get(position)
-                .or_else(|| search.first_cause(position, &|possible| !possible.replaces, &replacements))
+        let mut all = Self(replacements.0.clone());
+        let mut settle = |position: usize, is_wanted: &dyn Fn(&PossibleCause) -> bool| {
+            let found = all.get(position).or_else(|| search.first_cause(position, is_wanted, &replacements, &all));
+            all.0.splice(position..=position, [found]);
+            found
         };
-        Self((0..cases.len()).map(cause).collect())
+        // A broker that stops reading also closes its window, which slows down everything else. Its silence stays at the top.
+        let is_of_silence = |position: &usize| {
+            cases.get(*position).is_some_and(|case| case.info.causes.iter().any(|it| it.link == Link::Silent))
+        };
+        let of_silence = (0..cases.len()).filter(is_of_silence);
+        let silences: BTreeSet<usize> =
+            of_silence.filter_map(|position| Some(settle(position, &|it| !it.replaces)?.position)).collect();
+        for position in (0..cases.len()).filter(|position| !silences.contains(position)).chain(silences.iter().copied())
+        {
+            settle(position, &|possible| !possible.replaces);
+        }
+        all
     }
 
     /// The position of a case's cause.
@@ -114,8 +128,14 @@ impl<'c> Search<'c> {
         Self { cases, clusters: cases.iter().map(cluster).collect(), index }
     }
 
-    /// Tries the wanted causes on the page of a case in their order.
-    fn first_cause(&self, effect: usize, is_wanted: &dyn Fn(&PossibleCause) -> bool, known: &Causes) -> Option<Cause> {
+    /// Tries the wanted causes on the page of a case in their order, unless they are `settled` as its own effects.
+    fn first_cause(
+        &self,
+        effect: usize,
+        is_wanted: &dyn Fn(&PossibleCause) -> bool,
+        replacements: &Causes,
+        settled: &Causes,
+    ) -> Option<Cause> {
         let case = self.cases.get(effect)?;
         let cluster = |position: usize| *self.clusters.get(position)?;
         for possible in &case.info.causes {
@@ -126,7 +146,8 @@ impl<'c> Search<'c> {
             let candidates = related
                 .flatten()
                 .take(MAX_CAUSES)
-                .filter(|&&position| !known.is_replaced(position) && may_be(cluster(position), cluster(effect)))
+                .filter(|&&position| !replacements.is_replaced(position) && may_be(cluster(position), cluster(effect)))
+                .filter(|&&position| settled.chain(position).all(|cause| cause != effect))
                 .filter_map(|&position| Some((position, self.cases.get(position)?)));
             if let Some(position) = explain(case, possible.link, candidates) {
                 let is_mere_symptom = case.info.is_symptom && case.severity == Severity::Note;
@@ -146,6 +167,7 @@ fn keys(case: &Case, link: Link) -> Vec<Key> {
         Link::Broker => brokers.collect(),
         Link::HostOrBroker => brokers.chain(hosts).collect(),
         Link::Awaited => case.awaited.map(Key::Broker).into_iter().collect(),
+        Link::Silent => case.subject.broker.map(Key::Broker).into_iter().collect(),
         Link::Topic => case.topics.iter().chain(&case.subject.topic).map(|topic| Key::Topic(*topic)).collect(),
         Link::Member => {
             case.members.iter().filter_map(|member| Some(Key::Member(case.subject.group?, *member))).collect()
@@ -221,7 +243,7 @@ fn reaches(link: Link, cause: &Peers, consequence: &Peers, is_of_host: bool) -> 
     let is_client = is_host && (is_of_host || may_be(cause.instance.id, consequence.instance.id));
     match link {
         Link::Path => is_client && is_broker,
-        Link::Broker => is_broker,
+        Link::Broker | Link::Silent => is_broker,
         Link::HostOrBroker => is_host || is_broker,
         Link::Client | Link::Topic | Link::Member | Link::Awaited => is_client,
     }

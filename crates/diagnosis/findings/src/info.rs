@@ -86,6 +86,8 @@ pub(crate) enum Link {
     Member,
     /// The broker that its own has waited for.
     Awaited,
+    /// The broker that it is about. This link wins if the pages also allow the opposite order.
+    Silent,
 }
 
 impl Link {
@@ -98,6 +100,7 @@ impl Link {
             "topic" => Self::Topic,
             "member" => Self::Member,
             "awaited broker" => Self::Awaited,
+            "silent broker" => Self::Silent,
             _ => return None,
         })
     }

@@ -14,6 +14,7 @@ use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::{Filter, Matcher, RowBits};
 use kafkascope_traffic::capture::Notice;
+use kafkascope_traffic::conversation::OpenRequests;
 use kafkascope_traffic::stream::{Spans, Transport};
 
 pub use self::renderer::{AnalysisPart, AnalysisRenderer};
@@ -140,6 +141,11 @@ impl<'p> Report<'p> for Analysis<'p> {
 
     fn transport(&mut self, transport: Arc<Transport>) -> io::Result<()> {
         self.follower.transport(transport);
+        Ok(())
+    }
+
+    fn open_requests(&mut self, open: &OpenRequests) -> io::Result<()> {
+        self.follower.open_requests(open);
         Ok(())
     }
 

@@ -11,13 +11,14 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
+use kafkascope_base::units;
 use kafkascope_base::width::width;
 use kafkascope_pipeline::{self as pipeline, Budget, Input, Part, Renderer, Report, Rows, Summary, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
-use kafkascope_query::exchange::{Exchange, ExchangeFilter, Half, InOrder, LinkReader, Listed};
+use kafkascope_query::exchange::{Exchange, ExchangeFilter, Half, InOrder, LinkReader, Listed, Outcome};
 use kafkascope_query::filter::Matcher;
 use kafkascope_query::row::{Cell, Pace, Row, RowBuilder};
-use kafkascope_traffic::conversation::{Event, Item, Message};
+use kafkascope_traffic::conversation::{Event, Item, Message, OpenRequests};
 
 use self::json::{ObjectWriter, Shape};
 pub use self::numbers::NumberedExchanges;
@@ -83,9 +84,19 @@ fn write<'p>(
     let numbers = NumberedExchanges::new(input.take_numbers());
     let filter = matcher.as_ref().map(|matcher| (matcher, ExchangeFilter::new(matcher.filter())));
     let (decoding, exchanges) = (options.decoding, InOrder::new(options.is_live));
-    let jobs = input.jobs();
-    let mut report =
-        ExchangeReport { decoding, jobs, exchanges, numbers, filter, destination, left, text: Vec::new(), out };
+    let (jobs, is_live) = (input.jobs(), options.is_live);
+    let mut report = ExchangeReport {
+        decoding,
+        jobs,
+        is_live,
+        exchanges,
+        numbers,
+        filter,
+        destination,
+        left,
+        text: Vec::new(),
+        out,
+    };
     let mut summary = pipeline::run(input, &mut report)?;
     if report.left == 0 {
         // The rest of the capture, which wasn't read, may have the other numbers.
@@ -119,6 +130,7 @@ enum Destination {
 struct ExchangeReport<'o, 'p> {
     decoding: DecodeOptions<'p>,
     jobs: NonZeroUsize,
+    is_live: bool,
     exchanges: InOrder<Summarized>,
     numbers: NumberedExchanges,
     filter: Option<(&'o Matcher<'p>, ExchangeFilter<'o>)>,
@@ -165,6 +177,15 @@ impl ExchangeReport<'_, '_> {
             }
         }
         Ok(())
+    }
+
+    fn write_due_lines(&mut self) -> io::Result<()> {
+        if let Destination::Lines(writer) = &mut self.destination
+            && let Some(due) = writer.held.take_due()
+        {
+            writer.items(&mut self.text, &due);
+        }
+        self.write_text()
     }
 
     fn write_text(&mut self) -> io::Result<()> {
@@ -226,12 +247,18 @@ impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
             self.write()?;
         }
         part.size = 0;
-        if let Destination::Lines(writer) = &mut self.destination
-            && let Some(due) = writer.held.take_due()
-        {
-            writer.items(&mut self.text, &due);
-        }
-        self.write_text()
+        self.write_due_lines()
+    }
+
+    fn follows_open_requests(&self) -> bool {
+        self.is_live
+    }
+
+    fn open_requests(&mut self, open: &OpenRequests) -> io::Result<()> {
+        self.exchanges.return_unanswered(open);
+        self.write()?;
+        self.write_due_lines()?;
+        self.out.flush()
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -493,10 +520,18 @@ fn share(room: usize, first: usize, second: usize) -> (usize, usize) {
 
 /// Why there is no response.
 fn no_answer(exchange: &Exchange<Summarized>) -> String {
-    match exchange.resent_as.filter(|_| exchange.is_unanswered()) {
-        Some(again) => format!("no answer, resent as #{again}"),
-        None => exchange.outcome.instead_of_response().to_owned(),
+    if let Some(again) = exchange.resent_as.filter(|_| exchange.is_given_up()) {
+        return format!("no answer, resent as #{again}");
     }
+    let mut text = exchange.outcome.instead_of_response().to_owned();
+    if let (Outcome::Unanswered(_, until), Some(request)) = (exchange.outcome, &exchange.request)
+        && exchange.outcome.is_open()
+        && exchange.outcome.is_unanswered()
+    {
+        text.push_str(" after ");
+        units::latency(&mut text, until.since(request.link.time));
+    }
+    text
 }
 
 #[cfg(test)]

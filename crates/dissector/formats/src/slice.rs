@@ -20,6 +20,7 @@ mod inventory;
 mod messages;
 mod names;
 mod omissions;
+mod own_blocks;
 mod packets;
 mod pseudonyms;
 mod redact;

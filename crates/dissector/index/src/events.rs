@@ -58,7 +58,7 @@ mod tests {
 
     #[test]
     fn number_of_events_is_limited() {
-        let event = |request| Event::Unanswered(request, Unanswered::Closed, Time::default());
+        let event = |request| Event::Unanswered(request, Unanswered::Skipped, Time::default());
         let mut log = EventLog::default();
         for request in 1..=MAX_EVENTS as u64 {
             log.push(request + 1, event(request));

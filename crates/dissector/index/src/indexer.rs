@@ -17,7 +17,8 @@ use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
 use kafkascope_query::exchange::has_acks_0;
 use kafkascope_traffic::capture::{Captures, CommentsAt, Flow, Pace, Packet, Source, Spool};
 use kafkascope_traffic::conversation::{
-    ConnectionEvent, Envelope, Event, Message, MessageKind, MessageReader, MessageSink, Options, Unanswered,
+    ConnectionEvent, Envelope, Event, Message, MessageKind, MessageReader, MessageSink, OpenRequests, Options,
+    Unanswered,
 };
 use kafkascope_traffic::pcapng::PacketBuilder;
 use kafkascope_traffic::reading::{PacketSink, Reading, Step};
@@ -171,6 +172,8 @@ impl<'i, 'p> Indexer<'i, 'p> {
             index.state_mut().status.stopped_early = true;
         }
         self.reading.finish();
+        let now = self.reading.messages.now();
+        self.reading.messages.sink().open = Arc::new(OpenRequests { now, ..OpenRequests::default() });
         let spans = self.reading.messages.take_spans();
         self.reading.messages.sink().index.state_mut().transports.spans = spans.into();
         self.reading.messages.sink().publish(true);
@@ -239,6 +242,7 @@ impl<'i, 'p> Indexer<'i, 'p> {
         status.payloads = messages.payloads();
         status.undecided = messages.undecided();
         messages.other_protocols().clone_into(&mut status.other_protocols);
+        status.open_requests = Arc::clone(&messages.sink().open);
         status.finished = finished;
     }
 }
@@ -291,6 +295,8 @@ struct Writer<'i, 'p> {
     /// Packets whose comments wait for earlier messages.
     comments: VecDeque<(u64, CommentsAt)>,
     has_packets: bool,
+    /// Without those that were answered since.
+    open: Arc<OpenRequests>,
 }
 
 impl<'i, 'p> Writer<'i, 'p> {
@@ -311,6 +317,7 @@ impl<'i, 'p> Writer<'i, 'p> {
             countdown: None,
             comments: VecDeque::new(),
             has_packets: false,
+            open: Arc::default(),
         }
     }
 
@@ -386,6 +393,12 @@ impl<'i, 'p> Writer<'i, 'p> {
         self.pool.as_ref().is_some_and(|pool| pool.is_closed())
     }
 
+    fn end_wait(&mut self, request: u64) {
+        if self.open.waits.contains_key(&request) {
+            Arc::make_mut(&mut self.open).waits.remove(&request);
+        }
+    }
+
     fn has_reached_count(&self) -> bool {
         self.countdown.as_ref().is_some_and(|countdown| countdown.is_done())
     }
@@ -417,6 +430,14 @@ impl<'p> PacketSink<'p> for Writer<'_, 'p> {
         }
         self.comments.extend(packet.comments_at().map(|place| (packet.number, place)));
     }
+
+    fn follows_open_requests(&self) -> bool {
+        true
+    }
+
+    fn open_requests(&mut self, open: OpenRequests) {
+        self.open = Arc::new(open);
+    }
 }
 
 impl<'p> MessageSink<'p> for Writer<'_, 'p> {
@@ -440,6 +461,9 @@ impl<'p> MessageSink<'p> for Writer<'_, 'p> {
         }
         if message.unmasked.is_some() {
             self.index.state_mut().echoes.insert(message.index, message.masked_echoes());
+        }
+        if let Some(answered) = message.request {
+            self.end_wait(answered.request);
         }
         if has_acks_0(message) {
             self.index.state_mut().set_not_requested(message.index);
@@ -491,6 +515,7 @@ impl<'p> MessageSink<'p> for Writer<'_, 'p> {
         if self.has_reached_count() && request >= self.current.page.end() {
             return;
         }
+        self.end_wait(request);
         let mut state = self.index.state_mut();
         state.set_unanswered(request, reason);
         state.events.push(self.current.page.end(), Event::Unanswered(request, reason, time));

@@ -1,6 +1,6 @@
 //! Finds the messages of an index that match a filter, on all cores.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,7 +12,7 @@ use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::exchange::{ExchangeFilter, Exchanges, Half, Link, LinkReader, Outcome};
 use kafkascope_query::filter::{Conditions, Field, Filter, Matcher, Source};
-use kafkascope_traffic::conversation::{Event, Message};
+use kafkascope_traffic::conversation::{Event, Message, OpenRequests};
 
 use super::scan::scan;
 use super::{Entry, MessageIndex, Status, Step};
@@ -85,18 +85,25 @@ fn find<'p>(
     // Any message can contain the user or software of its connection.
     let can_skip = matcher.filter().conditions_from(Source::Connection).is_empty();
     let needs_resends = filter.needs_resends();
-    let mut report = FilterReport { matcher, index, filter, exchanges, listener, matches: Matches::default() };
+    let (so_far, unanswered) = Default::default();
+    let mut report = FilterReport { matcher, index, filter, exchanges, unanswered, listener, matches: so_far };
     let mut unreadable = 0;
+    let mut judged = Arc::<OpenRequests>::default();
     while !is_cancelled() {
         // In this order, no message is missed.
-        let is_finished = index.status().finished;
+        let Status { finished: is_finished, open_requests, .. } = index.status();
         let (checked, count) = (report.matches.checked, index.len());
-        if count > checked || is_finished {
+        let has_news = needs_resends && judged.waits != open_requests.waits;
+        if count > checked || is_finished || has_news {
             let entries = index.entries(checked, Step::Forward).take_while(|entry| entry.index <= count);
             let entries = entries.filter(|entry| !can_skip || !is_excluded(matcher.filter(), entry, needs_resends));
             let numbers = entries.map(|entry| entry.index);
             unreadable += scan(index, numbers, cancelled, &mut report, |_| {}).unreadable;
             report.end_requests(is_finished);
+            if needs_resends {
+                report.judge_unanswered(&open_requests);
+                judged = open_requests;
+            }
             (report.matches.checked, report.matches.unreadable) = (count, unreadable);
             listener(&mut report.matches, true);
         }
@@ -172,6 +179,8 @@ struct FilterReport<'a, 'p> {
     filter: ExchangeFilter<'a>,
     /// With whether each message is listed already.
     exchanges: Exchanges<bool>,
+    /// The requests of live traffic that were judged as unanswered, although their responses may still come.
+    unanswered: BTreeSet<u64>,
     listener: Listener<'a>,
     matches: Matches,
 }
@@ -190,7 +199,7 @@ impl FilterReport<'_, '_> {
     /// Ends the exchanges whose requests won't be answered.
     fn end_requests(&mut self, is_finished: bool) {
         for request in self.exchanges.awaited(0).collect::<Vec<_>>() {
-            if let Outcome::Unanswered(reason, time) = self.index.outcome(request) {
+            if let Outcome::Unanswered(reason, time) = self.index.final_outcome(request) {
                 self.exchanges.event(&Event::Unanswered(request, reason, time));
             }
         }
@@ -200,10 +209,37 @@ impl FilterReport<'_, '_> {
         self.take_complete();
     }
 
+    /// Judges the requests that have become unanswered, and takes that back for those that no longer are.
+    fn judge_unanswered(&mut self, open: &OpenRequests) {
+        let Self { exchanges, filter, matches, unanswered, .. } = self;
+        let mut judge = |request, outcome| {
+            exchanges.preview(request, outcome, |exchange| {
+                let is_match = |link| match outcome {
+                    Outcome::Pending => filter.matches_already(link),
+                    _ => filter.matches_half(exchange, link),
+                };
+                let is_listed = exchange.halves().any(|half| is_match(&half.link));
+                if let Some(half) = exchange.request.as_mut().filter(|half| half.data != is_listed) {
+                    half.data = is_listed;
+                    matches.changes.insert(request, is_listed);
+                }
+            })
+        };
+        let mut earlier = std::mem::take(unanswered);
+        for (request, reason, until) in open.unanswered() {
+            if earlier.remove(&request) || judge(request, Outcome::Unanswered(reason, until)).is_some() {
+                unanswered.insert(request);
+            }
+        }
+        for request in earlier {
+            judge(request, Outcome::Pending);
+        }
+    }
+
     fn take_complete(&mut self) {
         while let Some(mut exchange) = self.exchanges.pop() {
             if exchange.outcome == Outcome::Pending {
-                exchange.outcome = self.index.outcome(exchange.number());
+                exchange.outcome = self.index.final_outcome(exchange.number());
             }
             for half in exchange.halves() {
                 let is_listed = self.filter.matches_half(&exchange, &half.link);

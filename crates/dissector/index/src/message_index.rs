@@ -17,7 +17,7 @@ use kafkascope_query::exchange::Outcome;
 use kafkascope_traffic::capture::{
     CommentsAt, Flow, InputDescription, Names, Notice, PacketCounters, PayloadCounters, Source, is_process_stamp,
 };
-use kafkascope_traffic::conversation::{self, Event, Message, Unanswered, wire_size};
+use kafkascope_traffic::conversation::{self, Event, Message, OpenRequests, Standing, Unanswered, wire_size};
 use kafkascope_traffic::stream::{self, ConnectionId, Spans, Transport};
 
 use super::catch_up::CatchUps;
@@ -123,6 +123,10 @@ pub struct Status {
     pub drops: u64,
     /// Time of the first packet.
     pub first: Option<Time>,
+    /// The requests of live traffic that wait. Once it is finished, only its time is left, which is the end of the capture.
+    pub open_requests: Arc<OpenRequests>,
+    /// A process was asked for that the user wasn't permitted to see while capturing.
+    pub has_hidden_processes: bool,
     /// Messages with decoding errors, except for those with missing bytes.
     pub faulty: u64,
     /// TLS totals.
@@ -158,6 +162,7 @@ impl Status {
             payloads: self.payloads,
             interrupted_pipes: self.interrupted_pipes,
             stopped_early: self.stopped_early,
+            has_hidden_processes: self.has_hidden_processes,
             input_errors: self.errors.len() as u64,
             ..Summary::default()
         }
@@ -342,7 +347,8 @@ impl<'p> MessageIndex<'p> {
 
     /// Progress and totals.
     pub fn status(&self) -> Status {
-        self.state().status.clone()
+        let state = self.state();
+        Status { has_hidden_processes: state.names.local_clients().was_hidden(), ..state.status.clone() }
     }
 
     /// Ends indexing with an error, for captures that can't be opened.
@@ -393,8 +399,22 @@ impl<'p> MessageIndex<'p> {
         self.state().unanswered.get(request)
     }
 
-    /// What became of a request that has no response in the index.
-    pub fn outcome(&self, request: u64) -> Outcome {
+    /// What has become of a request that has no response in the index, up to the time of `open`.
+    pub fn outcome(&self, request: u64, open: &OpenRequests) -> Outcome {
+        match open.waits.get(&request) {
+            Some(&(reason, until)) => Outcome::Unanswered(reason, until),
+            None => self.final_outcome(request),
+        }
+    }
+
+    /// Whether the broker has [left a request without a response](Unanswered::is_unanswered) so far.
+    pub fn is_unanswered(&self, request: u64) -> bool {
+        let open = Arc::clone(&self.state().status.open_requests);
+        self.outcome(request, &open).is_unanswered()
+    }
+
+    /// It is pending for as long as a response can come.
+    pub(super) fn final_outcome(&self, request: u64) -> Outcome {
         let state = self.state();
         match state.unanswered.reason(request) {
             Some(NoResponse::NotRequested) => Outcome::NotRequested,
@@ -404,6 +424,20 @@ impl<'p> MessageIndex<'p> {
             }
             None => Outcome::Pending,
         }
+    }
+
+    /// For how many nanoseconds a request has been waiting, at the time of `open` or at the end of the capture.
+    pub fn age(&self, request: &Entry, open: &OpenRequests) -> Option<i64> {
+        let until = match (request.unanswered, open.waits.get(&request.index)) {
+            (_, Some((Unanswered::Waiting(standing), until))) if *standing != Standing::CutOff => *until,
+            (Some(Unanswered::EndOfCapture(standing)), None) if standing != Standing::CutOff => {
+                let state = self.state();
+                let ends = state.connections.get(&request.connection)?;
+                state.transports.spans.early_end(ends.client, ends.broker).unwrap_or(open.now)
+            }
+            _ => return None,
+        };
+        Some(until.since(request.time)).filter(|age| *age >= 0)
     }
 
     /// For a complete response: the time since its request.

@@ -258,7 +258,8 @@ fn requests_are_answered_or_marked() {
     for entry in index.entries(0, Step::Forward) {
         let is_answered = entry.side == Side::Response || answered.contains(&entry.index);
         // With acks=0 there is no response.
-        let is_optional = entry.key == Some(ApiKey::PRODUCE) && index.outcome(entry.index) == Outcome::NotRequested;
+        let is_optional =
+            entry.key == Some(ApiKey::PRODUCE) && index.final_outcome(entry.index) == Outcome::NotRequested;
         assert!(is_answered != entry.unanswered.is_some() || !is_answered && is_optional, "{entry:?}");
         assert_eq!(index.entry(entry.index), Some(entry));
         marked += usize::from(entry.unanswered.is_some());

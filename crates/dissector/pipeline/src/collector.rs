@@ -42,6 +42,8 @@ pub(super) struct Collector<'q, 'p> {
     pub(super) summary: Summary,
     /// For a report with a period: the time from which on its next tick is due.
     pub(super) next_tick: Option<Time>,
+    /// The report has last heard of live requests that are unanswered.
+    pub(super) had_unanswered: bool,
 }
 
 impl<'q, 'p> Collector<'q, 'p> {
@@ -72,6 +74,7 @@ impl<'q, 'p> Collector<'q, 'p> {
         Ok(Self {
             repairs: searches_repairs.then(|| RepairBudget::new(catalog)),
             next_tick: None,
+            had_unanswered: false,
             destination,
             demands,
             // Messages that are counted are evaluated on this thread.
@@ -125,9 +128,14 @@ impl<'q, 'p> Collector<'q, 'p> {
         }
     }
 
-    pub(super) fn tick(&mut self, time: Time) {
-        self.settle();
-        self.destination.tick(time);
+    #[inline]
+    pub(super) fn pass_time(&mut self, time: Time) {
+        if self.next_tick.is_some_and(|due| time >= due) {
+            let second = time.period(Time::SECOND).saturating_add(1);
+            self.next_tick = Some(Time::from_nanoseconds(second.saturating_mul(Time::SECOND)));
+            self.settle();
+            self.destination.tick(time);
+        }
     }
 
     fn render_event(&mut self, event: Event) {

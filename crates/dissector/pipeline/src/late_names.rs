@@ -1,5 +1,5 @@
-//! Counts the messages that a filter has judged before the ids and names of their topics were joined, or before the groups
-//! of their fetches were inferred.
+//! Counts the messages that a filter has judged before the ids and names of their topics were joined, before the groups
+//! of their fetches were inferred, or before the processes of their clients were found.
 //!
 //! A stream can't be read ahead, and its messages aren't held back. So this keeps, for each combination of such topics and
 //! results of conditions, how many messages had it. At the end, the names show which of them would have had another verdict.
@@ -7,10 +7,12 @@
 mod early;
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::text::display_text;
+use kafkascope_base::time::Time;
 use kafkascope_base::units::counted;
 use kafkascope_protocol::dissect::{
     ClusterKey, ConnectionGroups, GroupId, GroupsByConnection, Inference, Inferences, Topic, TopicId, TopicNames,
@@ -20,7 +22,8 @@ use kafkascope_protocol::select::TopicReader;
 use kafkascope_query::exchange::has_acks_0;
 use kafkascope_query::fetch_groups::needs_inference;
 use kafkascope_query::filter::{ConditionSet, Conditions, Filter, Matcher, RowBits};
-use kafkascope_traffic::conversation::{Event, Message};
+use kafkascope_traffic::capture::{LocalClients, Owner, Process};
+use kafkascope_traffic::conversation::{Envelope, Event, Message};
 
 pub use self::early::Early;
 use self::early::EarlyMessages;
@@ -30,6 +33,8 @@ use super::Unit;
 const MAX_COMBINATIONS: usize = 1 << 16;
 /// The topics of further requests aren't kept for their responses.
 const MAX_REQUESTS: usize = 1 << 16;
+/// Further connections aren't compared with the processes that are found later.
+const MAX_CONNECTIONS: usize = 1 << 19;
 
 /// Finds what only the models can infer.
 pub trait Inferrer<'p> {
@@ -47,8 +52,8 @@ pub struct Inferred {
     pub groups: GroupsByConnection,
 }
 
-/// The messages that a filter couldn't judge, because it asks for their topics in a form that wasn't known yet, or for the
-/// groups of fetches.
+/// The messages that a filter couldn't judge, because it asks for their topics in a form that wasn't known yet, for the
+/// groups of fetches, or for processes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Missed {
     pub messages: u64,
@@ -60,6 +65,8 @@ pub struct Missed {
     pub lacks_id: bool,
     /// The groups of their fetches.
     pub groups: BTreeSet<GroupId>,
+    /// The ids of their processes.
+    pub processes: BTreeSet<u32>,
     /// The groups that a column has lacked for some fetches.
     pub unshown_groups: BTreeSet<GroupId>,
     /// What a result at the end has got wrong or left out, with or without a filter.
@@ -80,7 +87,10 @@ impl Missed {
         let of_groups = first_and_others(self.groups.iter().map(|group| display_text(group)), "or")
             .map(|groups| format!("they could be inferred to be fetches of group {groups}"));
         let messages = counted(self.messages, "message", "messages");
-        let of_filter = of_topics.into_iter().chain(of_groups).reduce(|one, other| format!("{one}, or before {other}"));
+        let of_processes = first_and_others(self.processes.iter().map(ToString::to_string), "or")
+            .map(|processes| format!("their client was known to be process {processes}"));
+        let reasons = [of_topics, of_groups, of_processes].into_iter().flatten();
+        let of_filter = reasons.reduce(|one, other| format!("{one}, or before {other}"));
         let of_filter =
             of_filter.map(|reason| format!("the filter couldn't judge {messages} that went by before {reason}"));
         let of_column =
@@ -100,8 +110,8 @@ fn first_and_others(mut names: impl ExactSizeIterator<Item = String>, conjunctio
     })
 }
 
-/// Follows a stream whose filter [needs inferences](Filter::needs_inferences), whose output shows groups, or whose result
-/// should have been that of a file.
+/// Follows a stream whose filter [needs inferences](Filter::needs_inferences) or asks for processes, whose output shows
+/// groups, or whose result should have been that of a file.
 pub struct LateNameCounter<'p> {
     inferrer: Option<Box<dyn Inferrer<'p> + 'p>>,
     early: Option<EarlyMessages<'p>>,
@@ -163,11 +173,11 @@ impl<'p> LateNameCounter<'p> {
     }
 
     /// `names` are those at the end of the input.
-    pub(super) fn finish(self, names: &TopicNames) -> Missed {
+    pub(super) fn finish(self, names: &TopicNames, clients: &LocalClients) -> Missed {
         let verdicts = self.verdicts.filter(|verdicts| !verdicts.counts.is_empty());
         let shown_fetches = self.shown_fetches.unwrap_or_default();
         // The inference looks things up too.
-        let early = self.early.map(|early| early.of_lookups(names));
+        let early = self.early.map(|early| early.of_lookups(names, clients));
         if verdicts.is_none() && shown_fetches.is_empty() && early.is_none() {
             return Missed::default();
         }
@@ -177,8 +187,31 @@ impl<'p> LateNameCounter<'p> {
         Missed {
             unshown_groups: shown.flat_map(ConnectionGroups::all).cloned().collect(),
             early: early.map_or_default(|early| early.finish(&names)),
-            ..verdicts.map_or_default(|verdicts| verdicts.finish(&names, &groups))
+            ..verdicts.map_or_default(|verdicts| verdicts.finish(&names, &groups, clients))
         }
+    }
+}
+
+/// The connections that had messages before their process was known.
+#[derive(Default)]
+struct OpenProcesses(HashMap<u64, (SocketAddr, SocketAddr, Time)>);
+
+impl OpenProcesses {
+    /// Returns the number of the message's connection, if its process may still be found.
+    fn add(&mut self, message: &Message<'_, '_>) -> Option<u64> {
+        let Envelope { connection, client, broker, time, .. } = message.envelope;
+        if message.names.local_clients().entry(client, broker, time).is_some() {
+            return None;
+        }
+        if self.0.len() < MAX_CONNECTIONS {
+            self.0.entry(connection.0).or_insert((client, broker, time));
+        }
+        self.0.contains_key(&connection.0).then_some(connection.0)
+    }
+
+    fn found(&self, connection: u64, clients: &LocalClients) -> Option<Arc<Process>> {
+        let &(client, broker, time) = self.0.get(&connection)?;
+        if let Owner::Known(process) = clients.entry(client, broker, time)?.owner { Some(process) } else { None }
     }
 }
 
@@ -187,6 +220,8 @@ struct OpenVerdicts<'p> {
     matcher: Matcher<'p>,
     on_topics: ConditionSet,
     on_groups: ConditionSet,
+    on_processes: ConditionSet,
+    processes: OpenProcesses,
     unit: Unit,
     bits: RowBits,
     ids: TopicReader<'p, TopicId>,
@@ -206,12 +241,14 @@ enum OpenTopic {
 }
 
 /// What messages have in common whose verdict depends on later names in the same way.
-#[derive(PartialEq, Eq, Hash)]
+#[derive(Default, PartialEq, Eq, Hash)]
 struct Unjudged {
     /// Sorted.
     topics: Vec<OpenTopic>,
     /// The connection of a fetch whose group the filter asks for.
     fetch: Option<u64>,
+    /// The connection whose process the filter asks for.
+    client: Option<u64>,
     conditions: Conditions,
 }
 
@@ -239,6 +276,8 @@ impl<'p> OpenVerdicts<'p> {
         Self {
             on_topics: matcher.filter().conditions_on_topics(),
             on_groups: matcher.filter().conditions_on_groups(),
+            on_processes: matcher.filter().conditions_on_processes(),
+            processes: OpenProcesses::default(),
             ids: TopicReader::with_payloads(matcher.decoding()),
             names: TopicReader::with_payloads(matcher.decoding()),
             matcher,
@@ -261,20 +300,26 @@ impl<'p> OpenVerdicts<'p> {
     fn message(&mut self, message: &Message<'_, 'p>, known: Option<Conditions>, is_selected: bool) {
         let topics = if self.on_topics.is_empty() { Vec::new() } else { self.open_topics(message) };
         let fetch = self.has_open_group(message).then_some(message.connection.0);
-        if topics.is_empty() && fetch.is_none() || !is_selected {
+        let client = if self.has_open_process(message) { self.processes.add(message) } else { None };
+        if topics.is_empty() && fetch.is_none() && client.is_none() || !is_selected {
             return;
         }
-        let of_topics = if topics.is_empty() { ConditionSet::EMPTY } else { self.on_topics };
-        let open = if fetch.is_some() { of_topics.union(self.on_groups) } else { of_topics };
+        let kinds = [
+            (!topics.is_empty(), self.on_topics),
+            (fetch.is_some(), self.on_groups),
+            (client.is_some(), self.on_processes),
+        ];
+        let open =
+            kinds.into_iter().filter(|(is_open, _)| *is_open).fold(ConditionSet::EMPTY, |all, (_, set)| all.union(set));
         let Some(conditions) = self.open_conditions(message, known, open) else { return };
-        let unjudged = Unjudged { topics, fetch, conditions };
+        let unjudged = Unjudged { topics, fetch, client, conditions };
         if self.counts.len() < MAX_COMBINATIONS || self.counts.contains_key(&unjudged) {
             *self.counts.entry(unjudged).or_default() += 1;
             return;
         }
-        let conditions = Conditions::default();
-        let topics = unjudged.topics.into_iter().map(|topic| Unjudged { topics: vec![topic], fetch: None, conditions });
-        for alone in topics.chain(fetch.map(|_| Unjudged { topics: Vec::new(), fetch, conditions })) {
+        let topics = unjudged.topics.into_iter().map(|topic| Unjudged { topics: vec![topic], ..Unjudged::default() });
+        let of_connection = fetch.or(client).map(|_| Unjudged { fetch, client, ..Unjudged::default() });
+        for alone in topics.chain(of_connection) {
             if self.counts.len() < 2 * MAX_COMBINATIONS || self.counts.contains_key(&alone) {
                 *self.counts.entry(alone).or_default() += 1;
             }
@@ -282,9 +327,14 @@ impl<'p> OpenVerdicts<'p> {
     }
 
     fn has_open_group(&mut self, message: &Message<'_, 'p>) -> bool {
-        if self.on_groups.is_empty() || !needs_inference(message) {
-            return false;
-        }
+        !self.on_groups.is_empty() && needs_inference(message) && self.has_rows(message)
+    }
+
+    fn has_open_process(&mut self, message: &Message<'_, 'p>) -> bool {
+        !self.on_processes.is_empty() && message.process().is_none() && self.has_rows(message)
+    }
+
+    fn has_rows(&mut self, message: &Message<'_, 'p>) -> bool {
         let Message { envelope, frame, .. } = message;
         // For records, these readers only find the topics that have any.
         self.unit != Unit::Records
@@ -364,22 +414,26 @@ impl<'p> OpenVerdicts<'p> {
     }
 
     /// `names` include the inferred ones.
-    fn finish(self, names: &TopicNames, groups: &GroupsByConnection) -> Missed {
+    fn finish(self, names: &TopicNames, groups: &GroupsByConnection, clients: &LocalClients) -> Missed {
         let mut missed = Missed::default();
         let filter = self.matcher.filter();
-        for (Unjudged { topics, fetch, conditions }, count) in self.counts {
+        for (Unjudged { topics, fetch, client, conditions }, count) in self.counts {
             let asked: Vec<_> = topics.iter().filter_map(|open| Some((open, open.settle(filter, names)?))).collect();
             let mut asked_groups =
                 fetch.and_then(|connection| groups.get(&connection)).map_or_default(ConnectionGroups::all);
             asked_groups.retain(|group| !filter.conditions_met_by_group(group).is_empty());
             let by_topics = asked.iter().map(|(_, (_, met))| *met);
             let by_groups = asked_groups.iter().map(|group| filter.conditions_met_by_group(group));
-            let met = by_topics.chain(by_groups).fold(ConditionSet::EMPTY, ConditionSet::union);
+            let process = client.and_then(|connection| self.processes.found(connection, clients));
+            let by_process =
+                process.as_ref().map_or(ConditionSet::EMPTY, |found| filter.conditions_met_by_process(found));
+            let met = by_topics.chain(by_groups).fold(by_process, ConditionSet::union);
             let verdict = filter.evaluate(conditions | Conditions::all_met(met));
             if met.is_empty() || verdict.is_some() && verdict == filter.evaluate(conditions) {
                 continue;
             }
             missed.messages += count;
+            missed.processes.extend(process.filter(|_| !by_process.is_empty()).and_then(|process| process.pid));
             missed.groups.extend(asked_groups.into_iter().cloned());
             for (open, (topic, _)) in asked {
                 missed.is_inferred |= topic.is_inferred;

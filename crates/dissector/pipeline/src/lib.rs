@@ -40,7 +40,7 @@ use kafkascope_query::filter::{LeafFilter, Matcher, OmissionCounter, Omissions, 
 use kafkascope_query::history::{History, NewBatchOutcomes};
 use kafkascope_traffic::capture::{Captures, Damage, Notice, PacketCounters, PayloadCounters};
 pub use kafkascope_traffic::conversation::UNKNOWN_PROTOCOL;
-use kafkascope_traffic::conversation::{self, Event, Message, ProxyCounters};
+use kafkascope_traffic::conversation::{self, Event, Message, OpenRequests, ProxyCounters};
 use kafkascope_traffic::stream::{self, KeyLog, Spans, TlsCounters, Transport};
 pub use late_names::{Early, Inferred, Inferrer, LateNameCounter, Missed};
 pub use ordered::fill_in_order;
@@ -88,9 +88,21 @@ pub trait Report<'p> {
         None
     }
 
-    /// If it has a period: called before the first packet of each second, when all messages so far were merged.
+    /// If it has a period: called at the start of each second of the capture, when all messages so far were merged.
     fn tick(&mut self, time: Time) -> io::Result<()> {
         let _ = time;
+        Ok(())
+    }
+
+    /// Whether it needs [`Report::open_requests`].
+    fn follows_open_requests(&self) -> bool {
+        false
+    }
+
+    /// Called several times a second while live traffic has unanswered requests, and once after that. All messages so far
+    /// were merged.
+    fn open_requests(&mut self, open: &OpenRequests) -> io::Result<()> {
+        let _ = open;
         Ok(())
     }
 
@@ -392,6 +404,8 @@ pub struct Summary {
     pub topics: TopicNames,
     /// What a stream has judged or shown without a name that came later.
     pub missed: Missed,
+    /// A process was asked for that the user wasn't permitted to see while capturing.
+    pub has_hidden_processes: bool,
     /// Names the chosen fields that had no values, or lacked some of them.
     pub empty_fields: Option<String>,
     /// Says how many cells a table had to change, and where their exact values are.
@@ -401,6 +415,9 @@ pub struct Summary {
     /// What there was too much of to keep track.
     pub limits: Vec<&'static str>,
 }
+
+/// The note for [`Summary::has_hidden_processes`].
+pub const HIDDEN_PROCESSES: &str = "some clients have no pid and process for lack of permission; capture as their user or as root, outside of a container";
 
 /// Size from which a part is merged before it grows further.
 pub const LARGE: usize = 1 << 20;

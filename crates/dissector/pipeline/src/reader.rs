@@ -6,7 +6,7 @@ use kafkascope_base::time::Time;
 use kafkascope_query::filter::Matcher;
 use kafkascope_query::history::Patience;
 use kafkascope_traffic::capture::{Damage, Packet};
-use kafkascope_traffic::conversation::MessageReader;
+use kafkascope_traffic::conversation::{MessageReader, OpenRequests};
 use kafkascope_traffic::reading::{PacketSink, Reading, Step};
 
 use super::collector::Collector;
@@ -66,10 +66,20 @@ impl<'p> PacketSink<'p> for Collector<'_, 'p> {
     #[inline]
     fn packet(&mut self, packet: &Packet<'_>) {
         self.advance(packet.data.len());
-        if self.next_tick.is_some_and(|due| packet.time >= due) {
-            let second = packet.time.period(Time::SECOND).saturating_add(1);
-            self.next_tick = Some(Time::from_nanoseconds(second.saturating_mul(Time::SECOND)));
-            self.tick(packet.time);
+        self.pass_time(packet.time);
+    }
+
+    fn follows_open_requests(&self) -> bool {
+        self.destination.demands().follows_open_requests
+    }
+
+    fn open_requests(&mut self, open: OpenRequests) {
+        self.pass_time(open.now);
+        let has_unanswered = open.unanswered().next().is_some();
+        if std::mem::replace(&mut self.had_unanswered, has_unanswered) || has_unanswered {
+            self.release(Patience::Live);
+            self.settle();
+            self.destination.open_requests(&open);
         }
     }
 
@@ -163,7 +173,9 @@ impl<'q, 'p> Reader<'q, 'p> {
         let (packets, streams, tls) = (session.packets(), *session.streams(), session.tls());
         let (messages, proxies) = (session.counters(), session.proxies());
         let (drops, forwarded) = (captures.drops(), session.forwarded());
-        let missed = session.sink().late_names.take().map(|counter| counter.finish(&topics)).unwrap_or_default();
+        let clients = captures.names().local_clients();
+        let has_hidden_processes = clients.was_hidden();
+        let missed = session.sink().late_names.take().map_or_default(|counter| counter.finish(&topics, clients));
         let collector = session.sink();
         let (stopped_early, unavailable) = (!collector.wants_more(), collector.selection.missing());
         let no_match = collector.explain_no_match();
@@ -184,6 +196,7 @@ impl<'q, 'p> Reader<'q, 'p> {
             no_match,
             topics,
             missed,
+            has_hidden_processes,
             other_protocols: session.other_protocols().to_vec(),
             payloads: session.payloads(),
             interrupted_pipes: captures.interrupted_pipes(),

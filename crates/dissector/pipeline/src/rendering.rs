@@ -10,7 +10,7 @@ use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
 use kafkascope_query::filter::{Known, Matcher, RowBits, RowFilter, Unsearched, Verdict};
 use kafkascope_query::history::History;
 use kafkascope_traffic::capture::Notice;
-use kafkascope_traffic::conversation::{Event, Item, Message};
+use kafkascope_traffic::conversation::{Event, Item, Message, OpenRequests};
 use kafkascope_traffic::stream::{Spans, Transport};
 
 use super::batch::Batch;
@@ -32,6 +32,7 @@ pub(super) trait Destination<'p> {
     fn spans(&mut self, spans: Arc<Spans>);
     fn last_topics(&mut self, topics: TopicNames);
     fn tick(&mut self, time: Time);
+    fn open_requests(&mut self, open: &OpenRequests);
     /// Merges everything that has arrived so far.
     fn settle(&mut self);
     fn is_holding_lines(&self) -> bool;
@@ -42,6 +43,7 @@ pub(super) trait Destination<'p> {
 
 /// What a [`Destination`] asks of the earlier stages.
 #[derive(Debug, Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent of each other")]
 pub(super) struct Demands {
     pub(super) unit: Unit,
     pub(super) bits: RowBits,
@@ -49,6 +51,7 @@ pub(super) struct Demands {
     /// See [`Budget::max_parallel_size`].
     pub(super) max_parallel_size: usize,
     pub(super) needs_transports: bool,
+    pub(super) follows_open_requests: bool,
     pub(super) searches_repairs: bool,
     pub(super) period: Option<i64>,
 }
@@ -297,6 +300,7 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
             has_workers: self.pool.workers() > 0,
             max_parallel_size: self.budget.max_parallel_size,
             needs_transports: self.report.needs_transports(),
+            follows_open_requests: self.report.follows_open_requests(),
             searches_repairs: self.report.searches_repairs(),
             period: self.report.period(),
         }
@@ -366,6 +370,12 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
     fn tick(&mut self, time: Time) {
         if self.error.is_none() {
             self.error = self.report.tick(time).err();
+        }
+    }
+
+    fn open_requests(&mut self, open: &OpenRequests) {
+        if self.error.is_none() {
+            self.error = self.report.open_requests(open).err();
         }
     }
 

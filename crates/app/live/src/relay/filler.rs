@@ -71,6 +71,7 @@ impl Filler {
         let mut waiting = self.relay.backlog().waiting;
         let mut batch = Batch::default();
         while let Some((kind, length)) = blocks.next_after(batch.length) {
+            let was_skipping = self.is_skipping;
             let is_admitted = self.admits(kind, length, waiting);
             if is_admitted {
                 batch.length += length;
@@ -81,7 +82,11 @@ impl Filler {
                 self.store(blocks, &std::mem::take(&mut batch));
             }
             if !is_admitted {
-                blocks.consume(length);
+                if self.is_skipping && !was_skipping {
+                    blocks.interrupt(length);
+                } else {
+                    blocks.consume(length);
+                }
                 self.skip(kind);
             }
         }
@@ -109,7 +114,7 @@ impl Filler {
                 queue.is_closed = true;
                 queue.error = Some(io::Error::other("too many interfaces to keep up with"));
             }
-            (Kind::Names | Kind::Statistics | Kind::Other, _) => {}
+            (Kind::Names | Kind::Statistics | Kind::Clock | Kind::Other, _) => {}
         }
     }
 

@@ -1,7 +1,7 @@
 use std::collections::VecDeque;
 
 use kafkascope_os::files::Readers;
-use kafkascope_traffic::capture::CaptureReader;
+use kafkascope_traffic::capture::{ByteOrder, CaptureReader, own_blocks};
 
 use super::*;
 use crate::Recorder;
@@ -69,13 +69,16 @@ fn switch_with_a_pause(now: i64) -> Switch {
     switch
 }
 
-/// Checks a capture whose packets all arrive after the pause. `packet` gets a time in quarters of a second.
-fn assert_goes_by_time(header: &[u32], packet: impl Fn(u32) -> Vec<u32>, to_bytes: fn(u32) -> [u8; 4]) {
+/// Checks a capture whose packets all arrive after the pause. `packet` gets a time in quarters of a second. `mark`
+/// takes the place of the discarded packets.
+fn assert_goes_by_time(header: &[u32], packet: impl Fn(u32) -> Vec<u32>, to_bytes: fn(u32) -> [u8; 4], mark: &[u8]) {
     let capture = |times: &[u32]| -> Vec<u8> {
         header.iter().copied().chain(times.iter().copied().flat_map(&packet)).flat_map(to_bytes).collect()
     };
     let all = capture(&[441, 442, 481, 482, 440]);
-    let expected = capture(&[441, 482, 440]);
+    let mut expected = capture(&[441, 482, 440]);
+    let pause = capture(&[441]).len();
+    expected.splice(pause..pause, mark.iter().copied());
     let switch = switch_with_a_pause(130);
     switch.stop();
     let mut shown = Vec::new();
@@ -95,7 +98,7 @@ fn late_pcap_packets_go_by_their_time() {
         for order in [u32::to_le_bytes, u32::to_be_bytes] {
             let version = if order(1)[0] == 1 { 0x4_0002 } else { 0x2_0004 };
             let packet = |time| vec![time / 4, time % 4 * quarter, 4, 4, time];
-            assert_goes_by_time(&[magic, version, 0, 0, 0, 1], packet, order);
+            assert_goes_by_time(&[magic, version, 0, 0, 0, 1], packet, order, &[]);
         }
     }
 }
@@ -111,7 +114,8 @@ fn late_pcapng_packets_go_by_the_time_of_their_interface() {
             let ticks = u64::from(time - 200) * quarter;
             vec![6, 32, 1, (ticks >> 32) as u32, ticks as u32, 0, 0, 32]
         };
-        assert_goes_by_time(&[&section[..], &unused, &interface].concat(), packet, u32::to_le_bytes);
+        let mark = own_blocks::interruption(ByteOrder::Little);
+        assert_goes_by_time(&[&section[..], &unused, &interface].concat(), packet, u32::to_le_bytes, &mark);
     }
 }
 

@@ -5,6 +5,7 @@ use std::io::{self, Cursor, Read};
 use kafkascope_live::Recorder;
 
 use super::Tap;
+use super::annotations::Annotations;
 use super::masking::Masker;
 use super::packets::{self, Packets};
 use super::queue::{Batch, Event};
@@ -25,6 +26,7 @@ pub struct Feed {
     limits: Limits,
     batch: Batch,
     packets: Packets,
+    annotations: Annotations,
     unread: Cursor<Vec<u8>>,
     recording: Option<Recording>,
     /// Packets and bytes so far.
@@ -44,13 +46,26 @@ impl Feed {
         let mut header = Vec::new();
         let packets = Packets::new(&mut header);
         let (batch, unread) = (Batch::default(), Cursor::new(header));
-        Self { tap, limits, batch, packets, unread, recording: None, generated: (0, 0), dropped: 0, has_ended: false }
+        let annotations = Annotations::new(tap.clock());
+        Self {
+            tap,
+            limits,
+            batch,
+            packets,
+            annotations,
+            unread,
+            recording: None,
+            generated: (0, 0),
+            dropped: 0,
+            has_ended: false,
+        }
     }
 
     /// Saves the capture, with a masker without its secrets. Call this before reading.
     ///
     /// If writing fails later, the user gets a note, and only the recording ends.
-    pub fn record(&mut self, recorder: Recorder, masker: Option<Masker>) -> io::Result<()> {
+    pub fn record(&mut self, mut recorder: Recorder, masker: Option<Masker>) -> io::Result<()> {
+        recorder.repeat_clients(self.annotations.open_clients());
         let mut recording = Recording { recorder, masker };
         recording.save(self.unread.get_ref())?;
         self.recording = Some(recording);
@@ -94,6 +109,12 @@ impl Feed {
             if let Some(masker) = masker {
                 masker.finish();
             }
+        } else {
+            let blocks = self.annotations.after(&self.batch);
+            if let Some(masker) = masker {
+                masker.output().extend_from_slice(&blocks);
+            }
+            out.extend(blocks);
         }
         if let Some(Err(error)) = self.recording.as_mut().map(|recording| recording.save(out)) {
             self.recording = None;

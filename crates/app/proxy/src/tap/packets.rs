@@ -89,7 +89,7 @@ impl Packets {
         }
     }
 
-    fn name(&mut self, out: &mut Vec<u8>, Ends { client, broker, host }: &Ends) {
+    fn name(&mut self, out: &mut Vec<u8>, Ends { client, broker, host, .. }: &Ends) {
         let address = match broker.ip() {
             IpAddr::V4(address) if client.is_ipv6() => address.to_ipv6_mapped().into(),
             address => address,

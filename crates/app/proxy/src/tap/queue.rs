@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
-use kafkascope_live::Clock;
+use kafkascope_live::{CLOCK_INTERVAL, Clock, SocketEnds};
 use kafkascope_protocol::protocol::Side;
 
 use crate::upstream::Unreachable;
@@ -25,8 +25,10 @@ const MAX_GAP: u64 = 256 << 20;
 const SPARE_BATCHES: usize = 8;
 /// While there is traffic, the reader looks for more at this interval. Waking it would cost a system call per message.
 const POLL: Duration = Duration::from_millis(2);
-/// After this many intervals without traffic, it waits to be woken.
-const POLLS: u32 = 100;
+/// After this many intervals without traffic, it gets an empty batch, and from then on waits to be woken.
+const POLLS: u32 = 25;
+/// It then gets an empty batch at this interval.
+const SILENCE: Duration = Duration::from_nanos(CLOCK_INTERVAL.unsigned_abs());
 
 #[derive(Debug)]
 pub(super) struct Queue {
@@ -61,6 +63,8 @@ pub(super) struct Batch {
     pub(super) bytes: Vec<u8>,
     /// Number of reads and connections that were dropped before it was taken.
     pub(super) dropped: u64,
+    /// No later batch has an earlier entry.
+    pub(super) complete_until: Time,
     size: usize,
 }
 
@@ -100,6 +104,8 @@ pub(super) struct Ends {
     pub(super) broker: SocketAddr,
     /// The broker's host name, address, or nothing.
     pub(super) host: String,
+    /// The client's own view of its connection.
+    pub(super) socket: Option<SocketEnds>,
 }
 
 impl Ends {
@@ -111,7 +117,7 @@ impl Ends {
             // A packet has only one IP version. This way, the broker's address needn't be mapped to IPv6.
             client.set_ip(Ipv4Addr::LOCALHOST.into());
         }
-        Self { client, broker, host: host.to_owned() }
+        Self { client, broker, host: host.to_owned(), socket: None }
     }
 }
 
@@ -166,35 +172,43 @@ impl Queue {
         self.is_filled.notify_all();
     }
 
-    /// Replaces a batch with the next one, and waits for it if necessary. Returns false at the end.
+    /// Replaces a batch with the next one, which is empty if nothing happens for a moment. Returns false at the end.
     pub(super) fn take(&self, batch: &mut Batch) -> bool {
+        let polls = if batch.entries.is_empty() { 0 } else { POLLS };
         // This thread has a low priority, so it does as little as possible while others may need the lock.
         batch.entries.clear();
         batch.bytes.clear();
         batch.size = 0;
+        let is_idle = |state: &mut State| state.batches.is_empty() && !state.has_ended;
         let mut state = self.lock();
-        for _ in 0..POLLS {
-            if !state.batches.is_empty() || state.has_ended {
+        for _ in 0..polls {
+            if !is_idle(&mut state) {
                 break;
             }
             drop(state);
             thread::sleep(POLL);
             state = self.lock();
         }
-        while state.batches.is_empty() && !state.has_ended {
+        if polls == 0 {
             state.is_reader_waiting = true;
-            state = self.is_filled.wait(state).unwrap_or_else(PoisonError::into_inner);
+            state =
+                self.is_filled.wait_timeout_while(state, SILENCE, is_idle).unwrap_or_else(PoisonError::into_inner).0;
+            state.is_reader_waiting = false;
         }
         let Some(next) = state.batches.pop_front() else {
             batch.dropped = state.dropped;
-            return false;
+            if !state.has_ended {
+                batch.complete_until = self.now();
+            }
+            return !state.has_ended;
         };
+        let complete_until = next.entries.last().map_or(batch.complete_until, |last| last.time);
         state.size -= next.size;
         if state.is_dropping && state.size <= self.capacity / 2 {
             state.is_dropping = false;
             state.gaps.clear();
         }
-        let used = std::mem::replace(batch, Batch { dropped: state.dropped, ..next });
+        let used = std::mem::replace(batch, Batch { dropped: state.dropped, complete_until, ..next });
         if state.spare.len() < SPARE_BATCHES {
             state.spare.push(used);
         } else {

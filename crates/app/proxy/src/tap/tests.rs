@@ -62,7 +62,12 @@ impl Session {
     }
 
     fn connect(&self, client: &str, broker: &str) -> TappedConnection {
-        self.tap.open(client.parse().unwrap(), broker.parse().unwrap(), &Address { host: "kafka-1".into(), port: 9092 })
+        self.tap.open(
+            client.parse().unwrap(),
+            "127.0.0.1:1".parse().unwrap(),
+            broker.parse().unwrap(),
+            &Address { host: "kafka-1".into(), port: 9092 },
+        )
     }
 
     fn open(&self) -> TappedConnection {

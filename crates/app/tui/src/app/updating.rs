@@ -57,6 +57,7 @@ impl App {
         self.divide_window();
         self.step(|app| app.list.apply_topic_names(&app.context, app.input.progress()));
         self.step(|app| app.list.take_matches(app.cursor_rule(), &app.context, app.input.progress()));
+        self.step(|app| app.list.note_hidden_processes(&app.context));
         self.list.take_resent(self.input.progress());
         self.step(|app| app.list.take_sorted());
         self.dialogs.take_seen_values();
@@ -202,7 +203,7 @@ impl App {
     /// Lets the visible panes scroll and wrap for their areas, so that drawing has nothing to change.
     fn lay_out(&mut self) {
         if self.tables.shows_list() {
-            self.list.lay_out(&self.context);
+            self.list.lay_out(&self.context, self.input.progress());
         }
         if !self.tables.covers_panes() {
             self.inspector.lay_out(&self.context);

@@ -102,10 +102,9 @@ impl<'p> Examination<'p> {
         let is_covered = last.is_none_or(|last| last == *needed.end());
         self.is_final = is_covered && extent.is_final;
         self.add_connections(index);
-        if last.is_some() || self.is_final {
-            self.last = last.unwrap_or(self.last);
-            let (events, are_limited) =
-                index.events(self.events_seen, if self.is_final { u64::MAX } else { self.last });
+        self.last = last.unwrap_or(self.last);
+        let (events, are_limited) = index.events(self.events_seen, if self.is_final { u64::MAX } else { self.last });
+        if last.is_some() || self.is_final || !events.is_empty() {
             self.events_seen += events.len();
             self.is_limited |= are_limited;
             let unreadable = &mut self.unreadable;
@@ -118,6 +117,9 @@ impl<'p> Examination<'p> {
             }
             // Only writing could fail.
             let _ = pipeline::run_relayed(input, &mut self.analysis);
+        }
+        if is_covered && !self.is_final {
+            let _ = self.analysis.open_requests(&index.status().open_requests);
         }
         is_covered
     }

@@ -92,8 +92,8 @@ impl<'p> Renderer<'p> for MarkFinder<'_, 'p> {
         if part.0.is_some() {
             return FaultSummary::default();
         }
-        let is_lost = message.side() == Side::Request && self.index.outcome(message.index).is_lost();
-        if is_lost || !self.summarizer.summarize(message).notes.is_empty() {
+        let is_unanswered = message.side() == Side::Request && self.index.is_unanswered(message.index);
+        if is_unanswered || !self.summarizer.summarize(message).notes.is_empty() {
             part.0 = Some(message.index);
         }
         FaultSummary::default()

@@ -11,7 +11,7 @@ use super::worker::JobContext;
 /// What the list is sorted by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SortBy {
-    /// What the client waited. Both halves of an exchange have the same.
+    /// What the client waited, or has waited so far. Both halves of an exchange have the same.
     Latency,
     /// The latency without the time that was queued or waited.
     Delay,
@@ -85,7 +85,7 @@ pub(crate) struct SortJob {
 /// Replies with the numbers of the messages in their new order.
 pub(crate) fn sort(index: &MessageIndex<'_>, job: &SortJob, context: &JobContext<'_, Vec<u64>>) {
     let SortJob { by, messages } = job;
-    // Unanswered requests come last.
+    let open = index.status().open_requests;
     let mut keys: Vec<(i64, u64)> = Vec::new();
     for entry in index.entries(0, Step::Forward).take_while(|entry| entry.index <= messages.total) {
         if context.is_cancelled() {
@@ -96,7 +96,7 @@ pub(crate) fn sort(index: &MessageIndex<'_>, job: &SortJob, context: &JobContext
             SortBy::Size => i64::try_from(entry.size).unwrap_or(i64::MAX),
             SortBy::Api => entry.key.map_or(i64::MIN, |key| -i64::from(key.0)),
             SortBy::Connection => -i64::try_from(entry.connection.0).unwrap_or(i64::MAX),
-            SortBy::Latency => index.latency(&entry).unwrap_or(i64::MIN),
+            SortBy::Latency => index.latency(&entry).or_else(|| index.age(&entry, &open)).unwrap_or(i64::MIN),
             SortBy::Delay => index.delay(&entry).unwrap_or(i64::MIN),
         };
         let request = if matches!(by, SortBy::Latency | SortBy::Delay) { entry.request } else { None };

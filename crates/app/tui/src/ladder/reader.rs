@@ -163,7 +163,7 @@ impl<'i, 'p> Reader<'i, 'p> {
             let mut row = message
                 .as_ref()
                 .map_or_else(|error| Row::unreadable(entry.index, &error.to_string()), |message| rows.row(message));
-            if self.index.outcome(entry.index).is_lost() {
+            if self.index.is_unanswered(entry.index) {
                 row.add_note(NO_RESPONSE);
             }
             let message = message.ok();

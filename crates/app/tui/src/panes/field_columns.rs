@@ -10,6 +10,7 @@ use kafkascope_formats::list::fields::has_contents;
 use kafkascope_formats::list::layout::{Canvas, Ink};
 use kafkascope_formats::shorten::{ShortNames, cut_end, must_stay_whole};
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::filter::Field;
 
 /// Each has a digit in the menu.
 const MAX_FIELDS: usize = 9;
@@ -44,6 +45,13 @@ impl Fields {
 
     pub(crate) fn shows_groups(&self) -> bool {
         self.columns.as_ref().is_some_and(|columns| columns.shows_groups())
+    }
+
+    pub(crate) fn shows_processes(&self) -> bool {
+        self.columns
+            .iter()
+            .flat_map(|columns| columns.fields())
+            .any(|field| matches!(field, Field::Pid | Field::Process))
     }
 
     /// Adds or removes a column, after which all rows have to be decoded again. Returns whether it was added.

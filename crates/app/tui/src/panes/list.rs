@@ -15,6 +15,7 @@ use kafkascope_protocol::protocol::Side;
 use kafkascope_query::row::{Cell, NO_RESPONSE, Pace, Row};
 use kafkascope_query::zone::Zone;
 use kafkascope_render::regions::Region;
+use kafkascope_traffic::conversation::OpenRequests;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -214,12 +215,12 @@ impl ListPane {
         messages.flatten().chain(self.counterpart).filter(|number| !self.rows.contains_key(number)).collect()
     }
 
-    /// Adds notes to visible requests.
-    pub(crate) fn add_notes(&mut self, height: u64, notes: impl Fn(u64) -> [Option<&'static str>; 2]) {
+    /// Lets the rows of visible requests show what has become known since they were decoded.
+    pub(crate) fn update_requests(&mut self, height: u64, update: impl Fn(&mut Row)) {
         for row in self.scroll.top..self.scroll.top + height {
             let Some(Exchange { first: number, .. }) = self.row(row) else { break };
             if let Some(row) = self.rows.get_mut(&number).filter(|row| row.side == Some(Side::Request)) {
-                notes(number).into_iter().flatten().for_each(|note| row.add_note(note));
+                update(row);
             }
         }
     }
@@ -300,7 +301,7 @@ impl ListPane {
                     if let Some(response) = &mut response {
                         self.names.shorten_topic_ids(response);
                     }
-                    let no_answer = options.index.outcome(number).instead_of_response();
+                    let no_answer = options.index.outcome(number, options.open_requests).instead_of_response();
                     draw_exchange(
                         &mut canvas,
                         (&layout, &draw_fields),
@@ -442,7 +443,8 @@ fn draw_exchange(
         _ => (row.get(Cell::Summary), response),
     };
     let get = |cell| response.map_or("", |response| response.get(cell));
-    let latency = (get(Cell::Latency), response.map(|response| response.pace).unwrap_or_default());
+    let timed = response.unwrap_or(row);
+    let latency = (timed.get(Cell::Latency), timed.pace);
     layout.draw_columns(canvas, row, time, marks, ("→ ", Ink::Request), latency);
     draw_fields(canvas);
     let errors = if response.is_some() { get(Cell::Errors) } else { no_answer };
@@ -475,6 +477,7 @@ pub(crate) struct ListOptions<'a, 'p> {
     pub(crate) sorted_by: Option<SortBy>,
     /// Time of the first packet.
     pub(crate) start: Option<Time>,
+    pub(crate) open_requests: &'a OpenRequests,
     /// The other message of the selected exchange.
     pub(crate) counterpart: Option<u64>,
     /// Marked messages by letter.

@@ -26,7 +26,7 @@ const FILTERS: [&str; 4] = ["latency>1ms", "not latency>1ms", "fetch", "request"
 const SIGTERM: i32 = 15;
 
 /// Runs a session for each seed. A failure names its seed, and lists what has happened.
-fn for_each_seed(count: u64, session: impl Fn(u64, &mut Vec<String>)) {
+pub(super) fn for_each_seed(count: u64, session: impl Fn(u64, &mut Vec<String>)) {
     let seeds = match std::env::var("KAFKASCOPE_SEED") {
         Ok(seed) => vec![seed.parse().unwrap()],
         Err(_) => (0..count * u64::from(kafkascope_testing::thoroughness())).collect(),

@@ -100,7 +100,7 @@ impl<'f> ExchangeFilter<'f> {
     }
 
     fn matches_with<T>(&self, exchange: &Exchange<T>, conditions: Conditions) -> bool {
-        self.filter.matches(conditions, exchange.halves().map(|half| &half.link.elements))
+        self.filter.matches(conditions, exchange.links().map(|link| &link.elements))
     }
 
     fn conditions<T>(&self, exchange: &Exchange<T>) -> Conditions {
@@ -113,6 +113,6 @@ impl<'f> ExchangeFilter<'f> {
                 own.met.insert(number);
             }
         }
-        exchange.halves().fold(own, |all, half| all | half.link.conditions)
+        exchange.links().fold(own, |all, link| all | link.conditions)
     }
 }

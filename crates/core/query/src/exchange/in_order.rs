@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kafkascope_traffic::conversation::Item;
+use kafkascope_traffic::conversation::{Item, OpenRequests};
 
 use super::{Exchange, Exchanges, Half};
 
@@ -51,6 +51,15 @@ impl<T> InOrder<T> {
                 self.insert(self.last, Listed::Comment(text));
             }
         }
+        self.take_complete();
+    }
+
+    /// See [`Exchanges::return_unanswered`].
+    pub fn return_unanswered(&mut self, open: &OpenRequests)
+    where
+        T: Default,
+    {
+        self.exchanges.return_unanswered(open);
         self.take_complete();
     }
 

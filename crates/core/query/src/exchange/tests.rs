@@ -1,12 +1,14 @@
 use std::net::Ipv4Addr;
 
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_traffic::conversation::Item;
+use kafkascope_traffic::conversation::{Item, Standing};
 use kafkascope_traffic::stream::ConnectionId;
 
 use super::*;
 use crate::filter::{ConditionSet, Conditions, Elements, Filter};
 use crate::zone::Zone;
+
+const CLOSED: Unanswered = Unanswered::Closed { is_by_client: false, standing: Standing::Due };
 
 /// Messages are a millisecond apart.
 fn link(number: u64, side: Side, request: Option<u64>) -> Link {
@@ -114,7 +116,7 @@ fn slow_exchanges_hold_back_others_only_while_there_is_memory() {
 #[test]
 fn unanswered_requests_wait_until_they_are_sent_again() {
     let items = || {
-        let closed = unanswered(1, Unanswered::Closed);
+        let closed = unanswered(1, CLOSED);
         vec![send(1, 1, 5, 7), closed, request(2), response(3, 2), send(4, 2, 5, 7), response(5, 4), send(6, 2, 5, 8)]
     };
     assert_eq!(run(InOrder::new(false), items()), ["1 - resent as 4", "2 3", "4 5 resends 1", "6 -"]);
@@ -128,7 +130,7 @@ fn tells_proxies_from_clients_that_give_up() {
         let with = |second, last: fn() -> Item<Half<()>>| move || both(second).into_iter().chain([last()]).collect();
         assert!(resends(with(2, || response(4, 1))).is_empty(), "a proxy");
         assert!(resends(with(2, || unanswered(1, Unanswered::NotCaptured))).is_empty(), "maybe a proxy");
-        assert_eq!(resends(with(2, || unanswered(1, Unanswered::Closed))), [2], "a reset that is reported late");
+        assert_eq!(resends(with(2, || unanswered(1, CLOSED))), [2], "a reset that is reported late");
         assert_eq!(resends(with(900, || response(902, 1))), [900], "a broker that wakes up");
     }
     let slow_proxy = || {

@@ -126,7 +126,7 @@ impl Arrival {
     }
 }
 
-fn is_recent(packet: Time) -> bool {
+pub(super) fn is_recent(packet: Time) -> bool {
     let captured = UNIX_EPOCH + Duration::from_nanos(packet.nanoseconds().unsigned_abs());
     captured.elapsed().unwrap_or_else(|error| error.duration()) < RECENT
 }

@@ -15,7 +15,7 @@ use kafkascope_base::units;
 pub use self::copying::{FindEnd, MAX_COPY};
 use self::input::Input;
 pub use self::opening::{OpenOptions, Opened, PipeFilter, open_input};
-use super::arrival::{Arrival, Pace};
+use super::arrival::{Arrival, Pace, is_recent};
 use super::backlog::Backlog;
 use super::clocks::{self, Overlap};
 use super::container::{Input as BoxedReader, unpacked_from};
@@ -468,6 +468,7 @@ impl Captures {
         let (alignments, overlap) = clocks::align(count as u16, open);
         for (input, alignment) in self.inputs.iter_mut().zip(alignments) {
             input.alignment = alignment;
+            input.reader.shift_times(alignment.shift);
             if alignment.shift != 0 {
                 let direction = if alignment.shift > 0 { "forward" } else { "back" };
                 let (name, shift) = (input.source.name(), units::duration(alignment.shift.saturating_abs()));
@@ -586,6 +587,16 @@ impl Captures {
     /// Whether reading must keep up with the traffic. Unlike the flow of a pipe, this never depends on timing.
     pub(crate) fn must_keep_up(&self) -> bool {
         self.inputs.iter().any(|input| matches!(input.arrival, Arrival::Live | Arrival::FollowedFile))
+    }
+
+    /// Whether the packet that was read last, at this time, is traffic of the present. An old capture may stall in a pipe too.
+    pub(crate) fn is_current(&self, last_packet: Time) -> bool {
+        self.is_live() || self.description().flow == Flow::Stream && is_recent(last_packet)
+    }
+
+    /// The captures that are known to have gone on after their last packet so far, each with the time until which.
+    pub(crate) fn clocks(&self) -> impl Iterator<Item = (u16, Time)> {
+        (0..).zip(&self.inputs).filter_map(|(capture, input)| Some((capture, input.reader.clock()?)))
     }
 
     /// Says that packets wait in a buffer of this size on this host, which drops them when it is full. Before that

@@ -2,14 +2,17 @@
 //!
 //! Reference: draft-ietf-opsawg-pcapng, sections 4.2 (interfaces) and 4.5 (name resolution).
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
 use foldhash::{HashMap, HashSet};
+use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{MAX_TOPICS, TopicId};
 
-use super::{Extras, Processes, StreamNumbers};
+use super::{Extras, LocalClients, Stamps, StreamNumbers};
 
 /// Maximum number of hosts, and of interfaces.
 const MAX_NAMES: usize = 65_536;
@@ -41,7 +44,8 @@ struct Shared {
     extras: AtomicU8,
     names: RwLock<Tables>,
     streams: Arc<StreamNumbers>,
-    processes: Processes,
+    stamps: Stamps,
+    local_clients: LocalClients,
 }
 
 #[derive(Debug, Default)]
@@ -56,6 +60,8 @@ struct Tables {
     /// In order of appearance, each id once.
     topics: Vec<(TopicId, Arc<str>)>,
     topic_ids: HashSet<TopicId>,
+    /// The latest times after which packets were left out or dropped.
+    interruptions: BTreeSet<Time>,
 }
 
 /// An interface, numbered from 1 across all captures that are read together. Interfaces with the same name and
@@ -118,9 +124,28 @@ impl Names {
         &self.shared.streams
     }
 
-    /// The processes of the connections that were read so far.
-    pub(crate) fn processes(&self) -> &Processes {
-        &self.shared.processes
+    /// The processes that other tools have recorded for the connections that were read so far.
+    pub(crate) fn stamps(&self) -> &Stamps {
+        &self.shared.stamps
+    }
+
+    /// The processes that kafkascope has recorded.
+    pub fn local_clients(&self) -> &LocalClients {
+        &self.shared.local_clients
+    }
+
+    /// Whether the captures say that they lack packets after a time in this period.
+    pub(crate) fn was_interrupted(&self, period: RangeInclusive<Time>) -> bool {
+        let tables = self.shared.names.read().unwrap_or_else(PoisonError::into_inner);
+        tables.interruptions.range(period.start()..).next().is_some_and(|time| period.contains(time))
+    }
+
+    pub(super) fn add_interruption(&self, time: Time) {
+        let interruptions = &mut self.shared.names.write().unwrap_or_else(PoisonError::into_inner).interruptions;
+        interruptions.insert(time);
+        if interruptions.len() > MAX_NAMES {
+            interruptions.pop_first();
+        }
     }
 
     /// Number of hosts with a name so far.

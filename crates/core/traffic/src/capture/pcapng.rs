@@ -14,12 +14,13 @@ use kafkascope_base::time::Time;
 use super::bytes::{ByteOrder, padded};
 use super::drops::Drops;
 use super::extras::{Extra, Extras};
+use super::own_blocks::{self, CLOCK, HELLOS, INTERRUPTION, LOCAL_CLIENTS};
 use super::own_comments::{
     PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT, SLICED_FROM_FILES_COMMENT, SYNTHETIC_COMMENT, parse_topics,
 };
 use super::packet::{Options, PacketRange};
 use super::window::Window;
-use super::{CaptureError, Comments, InterfaceId, LinkType, Names, PacketDirection, Process};
+use super::{CaptureError, Comments, InterfaceId, LinkType, LocalClient, Names, PacketDirection, Process};
 
 const SECTION_HEADER: u32 = 0x0a0d_0d0a;
 const INTERFACE_DESCRIPTION: u32 = 1;
@@ -30,8 +31,6 @@ const INTERFACE_STATISTICS: u32 = 5;
 const ENHANCED_PACKET: u32 = 6;
 const JOURNAL_ENTRY: u32 = 9;
 const DECRYPTION_SECRETS: u32 = 10;
-/// The lines of [`OpenHellos`](crate::stream::OpenHellos). Its type is one for local use, which other programs skip.
-pub(crate) const HELLOS: u32 = 0x8000_4b53;
 /// Apple's tcpdump writes one for each process, before the first packet that refers to it.
 const PROCESS_INFORMATION: u32 = 0x8000_0001;
 const CUSTOM: [u32; 2] = [0x0000_0bad, 0x4000_0bad];
@@ -72,6 +71,10 @@ pub(super) struct PcapNg {
     drops_before: u64,
     /// Time of the last packet.
     last_time: Time,
+    /// The time of the latest clock block, and the number of the packet before it.
+    clock: Option<(Time, u64)>,
+    /// What is added to all times, to align them with other captures.
+    pub(super) shift: i64,
     /// Blocks of this section were skipped, so the numbers of interfaces and processes described from here on are unknown.
     has_skipped: bool,
     /// Where to store names, and the name of the capture itself.
@@ -121,6 +124,8 @@ impl PcapNg {
             interfaces_before: 0,
             drops_before: 0,
             last_time: Time::default(),
+            clock: None,
+            shift: 0,
             has_skipped: false,
             names: None,
             comments: Vec::new(),
@@ -181,41 +186,96 @@ impl PcapNg {
         while let Some(block) = self.block_header(window, *last_number + 1)? {
             let packet = *last_number + 1;
             let body = self.block_body(window, &block, packet)?;
-            match block.kind {
-                ENHANCED_PACKET | PACKET | SIMPLE_PACKET => {
-                    let mut range = self.packet(&block, body, packet)?;
-                    if block.kind == PACKET {
-                        self.count_obsolete_drops(body, &range);
-                    }
-                    if !range.options.is_empty() {
-                        self.read_packet_options(body, &mut range);
-                    }
-                    self.last_time = range.time;
-                    return Ok(Some(range));
+            if matches!(block.kind, ENHANCED_PACKET | PACKET | SIMPLE_PACKET) {
+                let mut range = self.packet(&block, body, packet)?;
+                if block.kind == PACKET {
+                    self.count_obsolete_drops(body, &range);
                 }
-                INTERFACE_DESCRIPTION => self.describe_interface(&block, body)?,
-                INTERFACE_STATISTICS => self.count_drops(body),
-                NAME_RESOLUTION => {
-                    self.read_hosts(body);
-                    self.read_topics(appended_options(body));
+                if !range.options.is_empty() {
+                    self.read_packet_options(body, &mut range);
                 }
-                SECTION_HEADER => self.read_topics(section_options(body)),
-                PROCESS_INFORMATION => self.describe_process(body),
-                DECRYPTION_SECRETS if secrets.len() < SECRETS_LIMIT => {
-                    if let Some([TLS_KEY_LOG, length]) = self.order.words(body) {
-                        let text = body.get(8..).unwrap_or_default();
-                        secrets.extend_from_slice(text.get(..length as usize).unwrap_or(text));
-                        secrets.push(b'\n');
-                    }
-                }
-                HELLOS if secrets.len() < SECRETS_LIMIT => secrets.extend(body.iter().chain(b"\n")),
-                _ => {}
+                self.last_time = range.time;
+                return Ok(Some(range));
             }
-            self.note_block(block.kind, body);
-            *last_number += u64::from(block.takes_number());
+            self.read_other(&block, body, last_number, secrets)?;
             window.consume(block.length as usize);
         }
         Ok(None)
+    }
+
+    /// Reads the blocks before the next packet, as far as the window has them. Damage is left to [`PcapNg::next`].
+    pub(super) fn read_buffered<R: Read>(
+        &mut self,
+        window: &mut Window<R>,
+        last_number: &mut u64,
+        secrets: &mut Vec<u8>,
+    ) {
+        while let Some([kind, length]) = self.order.words(window.bytes())
+            && !matches!(kind, ENHANCED_PACKET | PACKET | SIMPLE_PACKET | SECTION_HEADER)
+            && let block = (Block { kind, offset: window.offset(), length })
+            && block.is_length_possible()
+            && length as usize <= window.bytes().len()
+            && let Ok(body) = self.block_body(window, &block, *last_number + 1)
+            && self.read_other(&block, body, last_number, secrets).is_ok()
+        {
+            window.consume(length as usize);
+        }
+    }
+
+    /// The time until which the capture has gone on after the packet with this number, if it says so.
+    pub(super) fn clock_after(&self, packet: u64) -> Option<Time> {
+        self.clock.filter(|(_, before)| *before == packet).map(|(time, _)| time.after(self.shift))
+    }
+
+    /// Reads a block that has no packet.
+    #[cold]
+    fn read_other(
+        &mut self,
+        block: &Block,
+        body: &[u8],
+        last_number: &mut u64,
+        secrets: &mut Vec<u8>,
+    ) -> Result<(), CaptureError> {
+        match block.kind {
+            INTERFACE_DESCRIPTION => self.describe_interface(block, body)?,
+            INTERFACE_STATISTICS => self.count_drops(body, *last_number),
+            NAME_RESOLUTION => {
+                self.read_hosts(body);
+                self.read_topics(appended_options(body));
+            }
+            SECTION_HEADER => self.read_topics(section_options(body)),
+            PROCESS_INFORMATION => self.describe_process(body),
+            DECRYPTION_SECRETS if secrets.len() < SECRETS_LIMIT => {
+                if let Some([TLS_KEY_LOG, length]) = self.order.words(body) {
+                    let text = body.get(8..).unwrap_or_default();
+                    secrets.extend_from_slice(text.get(..length as usize).unwrap_or(text));
+                    secrets.push(b'\n');
+                }
+            }
+            HELLOS if secrets.len() < SECRETS_LIMIT => secrets.extend(body.iter().chain(b"\n")),
+            CLOCK => self.clock = own_blocks::parse_clock(body).map(|time| (time, *last_number)),
+            INTERRUPTION => self.note_interruption(*last_number),
+            LOCAL_CLIENTS => self.read_local_clients(body),
+            _ => {}
+        }
+        self.note_block(block.kind, body);
+        *last_number += u64::from(block.takes_number());
+        Ok(())
+    }
+
+    fn note_interruption(&self, last_number: u64) {
+        if let Some((names, _)) = &self.names {
+            let last_packet = self.last_time.after(self.shift);
+            names.add_interruption(self.clock_after(last_number).map_or(last_packet, |time| time.max(last_packet)));
+        }
+    }
+
+    fn read_local_clients(&self, body: &[u8]) {
+        let Some((names, _)) = &self.names else { return };
+        for entry in own_blocks::parse_local_clients(body) {
+            let (since, seen) = (entry.since.after(self.shift), entry.seen.after(self.shift));
+            names.local_clients().add(LocalClient { since, seen, ..entry });
+        }
     }
 
     fn read_packet_options(&mut self, body: &[u8], range: &mut PacketRange) {
@@ -247,8 +307,8 @@ impl PcapNg {
     fn note_block(&mut self, kind: u32, body: &[u8]) {
         match kind {
             SECTION_HEADER => self.note_section(section_options(body)),
-            // Its options are noted while they are read.
-            INTERFACE_DESCRIPTION => {}
+            // The options of an interface are noted while they are read. A slice writes its end and its processes anew.
+            INTERFACE_DESCRIPTION | CLOCK | INTERRUPTION | LOCAL_CLIENTS => {}
             INTERFACE_STATISTICS => self.note(Extra::Statistics),
             // A slice writes the names of its topics anew.
             NAME_RESOLUTION if has_only_topics(body, self.order) => {}
@@ -295,10 +355,10 @@ impl PcapNg {
         let is_section = bytes.starts_with(&SECTION_HEADER.to_be_bytes());
         let Some(order) = (if is_section { section_order(bytes) } else { Some(self.order) }) else { return false };
         let Some([kind, length]) = order.words(bytes) else { return false };
-        let is_known =
-            matches!(kind, SECTION_HEADER | JOURNAL_ENTRY | DECRYPTION_SECRETS | HELLOS | PROCESS_INFORMATION)
-                || (INTERFACE_DESCRIPTION..=ENHANCED_PACKET).contains(&kind)
-                || CUSTOM.contains(&kind);
+        let is_known = matches!(kind, SECTION_HEADER | JOURNAL_ENTRY | DECRYPTION_SECRETS | PROCESS_INFORMATION)
+            || own_blocks::ALL.contains(&kind)
+            || (INTERFACE_DESCRIPTION..=ENHANCED_PACKET).contains(&kind)
+            || CUSTOM.contains(&kind);
         let block = Block { kind, offset: 0, length };
         is_known
             && block.is_length_possible()
@@ -488,10 +548,13 @@ impl PcapNg {
 
     /// Reads an interface statistics block.
     #[cold]
-    fn count_drops(&mut self, body: &[u8]) {
+    fn count_drops(&mut self, body: &[u8], last_number: u64) {
         let [interface] = self.order.words(body).unwrap_or_default();
-        if let Some(interface) = self.interfaces.get_mut(interface as usize) {
-            interface.drops.read_statistics(body, self.order);
+        let Some(Interface { drops, .. }) = self.interfaces.get_mut(interface as usize) else { return };
+        let before = drops.total();
+        drops.read_statistics(body, self.order);
+        if drops.total() > before {
+            self.note_interruption(last_number);
         }
     }
 

@@ -41,6 +41,11 @@ pub fn is_wrong_stamp(comment: &str, direction: Option<PacketDirection>) -> bool
 }
 
 impl Process {
+    /// A process that kafkascope has looked up itself. `None` if no process can have this id.
+    pub fn local(id: u32, program: &str) -> Option<Self> {
+        Some(Self { pid: Some(pid(id.into())?), name: name(program), pod: None })
+    }
+
     /// `None` if the packet says nothing about its process.
     pub(super) fn of(packet: &Packet<'_>) -> Option<Self> {
         let mut process = match packet.link {

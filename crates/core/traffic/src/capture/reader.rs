@@ -320,6 +320,29 @@ impl<R: Read> CaptureReader<R> {
         needed.is_some_and(|needed| bytes.len() < needed && needed <= MAX_AWAITED)
     }
 
+    /// Reads what has arrived before the next packet, without waiting for more.
+    pub(super) fn read_buffered(&mut self) {
+        let (Format::PcapNg(pcapng), None, false) = (&mut self.format, &self.next, self.is_finished) else { return };
+        if self.done > 0 {
+            self.window.consume(std::mem::take(&mut self.done));
+            self.secrets.clear();
+        }
+        pcapng.read_buffered(&mut self.window, &mut self.last_number, &mut self.secrets);
+    }
+
+    /// The time until which the capture has gone on after the packet that was returned last, if it says so.
+    pub(super) fn clock(&self) -> Option<Time> {
+        let (Format::PcapNg(pcapng), None) = (&self.format, &self.next) else { return None };
+        pcapng.clock_after(self.last_number)
+    }
+
+    /// Adds nanoseconds to the times in blocks without a packet.
+    pub(super) fn shift_times(&mut self, shift: i64) {
+        if let Format::PcapNg(pcapng) = &mut self.format {
+            pcapng.shift = shift;
+        }
+    }
+
     /// Reads once. Returns whether there were more bytes.
     pub(super) fn read_more(&mut self) -> bool {
         let known = self.window.bytes().len();

@@ -6,6 +6,7 @@ mod learning;
 mod logging;
 mod masked;
 mod misframed;
+mod overdue;
 mod requests;
 mod responses;
 mod searching;
@@ -23,6 +24,7 @@ use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
 use self::holding::Holding;
 use self::misframed::may_follow;
+use self::overdue::Moment;
 use self::responses::{EarlyResponse, FirstRequest, LastResponse};
 use self::secrets::Preceding;
 use self::stray::has_second_size;
@@ -33,7 +35,7 @@ use super::clusters::Attachment;
 use super::context::ConnectionContext;
 use super::detect::Detection;
 use super::in_flight::{InFlightRequest, InFlightRequests, Unpairable};
-use super::message::{Envelope, Message, MessageKind, Unanswered};
+use super::message::{Envelope, Message, MessageKind};
 use super::round_trip::RoundTrip;
 use super::search::{Found, Search};
 use super::shared::{MessageSink, Shared};
@@ -480,8 +482,7 @@ impl KafkaConnection {
         if end.is_one_way {
             self.first_request.give_up();
         }
-        // Where responses begin doesn't matter if the broker has sent none.
-        let is_broker_silent = self.responses.is_untouched() && !end.lacks_last_bytes(self.client.opposite());
+        let is_broker_silent = self.is_broker_silent(end);
         self.flush_partial(shared, Side::Request, Some(end));
         let cut_before = shared.counters.cut_by_close;
         self.flush_partial(shared, Side::Response, Some(end));
@@ -491,26 +492,9 @@ impl KafkaConnection {
         self.release_early(shared, None);
         self.count_rest_as_skipped(&mut shared.counters);
         shared.fetch_sessions.close(self.connection.id);
-        let reason = match end.how {
-            _ if end.is_one_way || self.in_flight.may_be_answered => Unanswered::NotCaptured,
-            _ if self.responses.resynced => Unanswered::NotCaptured,
-            _ if self.responses.position == Position::Unknown && !is_broker_silent => Unanswered::NotCaptured,
-            Close::Finished | Close::Reset => Unanswered::Closed,
-            Close::EndOfCapture if end.first.is_some_and(|first| first.by == self.client) => Unanswered::Closed,
-            Close::EndOfCapture => Unanswered::EndOfCapture,
-            // The connection went on, or its end wasn't captured.
-            Close::Evicted | Close::Reused => Unanswered::NotCaptured,
-        };
-        // A client that has closed the connection no longer waits, however late the broker closes its side.
-        let until = end.first.filter(|first| first.by == self.client).map_or(shared.now, |first| first.time);
-        // Nor can a response follow the broker's close. A client that sends after it hasn't noticed that.
-        let until = |sent: Time| end.first.map(|first| first.time).filter(|closed| *closed >= sent).unwrap_or(until);
-        while let Some((request, reason, time)) = self.in_flight.give_up(reason, until) {
+        let moment = Moment { end, now: shared.now, is_broker_silent, response_under_way: None, names: &shared.names };
+        for (request, reason, time) in self.unanswered_at(moment) {
             shared.unanswered(self.connection.id, request, reason, time);
-        }
-        for request in self.unpairable.drain(..) {
-            let reason = if request.is_cut { Unanswered::NotCaptured } else { reason };
-            shared.unanswered(self.connection.id, request.index, reason, until(request.time));
         }
         self.remove_holds(shared);
         shared.end_connection(self.connection.id);

@@ -14,9 +14,9 @@ use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_protocol::wire::frame::correlation_id;
 
 use super::client_id::StoredId;
-use super::message::Unanswered;
 use super::pool::Pool;
 use super::timing::Wait;
+use super::unanswered::Unanswered;
 use crate::stream::TcpNumbers;
 
 /// Maximum number of requests to remember per connection. Kafka clients have about 5 in flight.
@@ -359,17 +359,14 @@ impl InFlightRequests {
         self.skipped.pop_front().map(|skipped| (skipped.request.index, skipped.reason, skipped.since))
     }
 
-    /// Forgets the oldest request, because no more responses follow. `until` gives the end of a wait from its start.
-    pub(super) fn give_up(&mut self, reason: Unanswered, until: impl Fn(Time) -> Time) -> Option<UnansweredRequest> {
-        if let Some(skipped) = self.skipped.pop_front() {
-            return Some((skipped.request.index, skipped.reason, skipped.since));
-        }
-        while let Some(request) = self.requests.pop_front() {
-            if !request.is_answer_optional {
-                return Some((request.index, reason, until(request.time)));
-            }
-        }
-        None
+    /// The skipped requests that a response may still refer to, oldest first.
+    pub(super) fn skipped(&self) -> impl Iterator<Item = UnansweredRequest> {
+        self.skipped.iter().map(|skipped| (skipped.request.index, skipped.reason, skipped.since))
+    }
+
+    /// The other requests that need a response, oldest first.
+    pub(super) fn awaited(&self) -> impl DoubleEndedIterator<Item = &InFlightRequest> {
+        self.requests.iter().filter(|request| !request.is_answer_optional)
     }
 
     /// API and version of the request with this correlation id.

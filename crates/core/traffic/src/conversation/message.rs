@@ -226,19 +226,6 @@ impl<'p> OwnedMessage<'p> {
     }
 }
 
-/// Why a request has no response in the capture.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Unanswered {
-    /// The broker answered a later request on the same connection.
-    Skipped,
-    /// The connection was closed.
-    Closed,
-    /// The broker may have answered, but part of its data wasn't captured.
-    NotCaptured,
-    /// The capture ended first.
-    EndOfCapture,
-}
-
 impl<'a> Framed<'a> for Message<'a, '_> {
     fn frame(&self) -> &'a [u8] {
         self.frame
@@ -338,12 +325,12 @@ impl<'a, 'p> Message<'a, 'p> {
         self.topics.broker(self.broker)
     }
 
-    /// The process that the capturing tool has recorded for its connection: the client, or in a capture of the broker's
-    /// host the broker.
+    /// The process of its client. Other tools record the broker's instead, if they capture on the broker's host.
     pub fn process(&self) -> Option<Arc<Process>> {
-        let processes = self.names.processes();
-        let packet = *self.packets.last()?;
-        processes.of(self.client, self.broker, packet).or_else(|| processes.of(self.broker, self.client, packet))
+        let stamped = |source, destination| self.names.stamps().of(source, destination, *self.packets.last()?);
+        stamped(self.client, self.broker)
+            .or_else(|| stamped(self.broker, self.client))
+            .or_else(|| self.names.local_clients().process(self.client, self.broker, self.time))
     }
 
     /// Request or response.

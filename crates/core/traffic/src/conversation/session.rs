@@ -1,5 +1,6 @@
 //! The complete path from packets to messages.
 
+use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::protocol::Catalog;
 
@@ -7,6 +8,7 @@ use super::assembler::MessageAssembler;
 use super::legs::Urgency;
 use super::proxy::{ProxyCounters, ProxyHandshakes};
 use super::shared::{Counters, MessageSink, Options, Shared};
+use super::unanswered::OpenRequests;
 use crate::capture::{
     Captures, LinkType, Load, Names, Notice, NoticeKind, Overlap, Packet, PacketCounters, PayloadCounters, Segments,
     SkipReason, Spool, TcpOutline, UdpPorts, quoted_segment,
@@ -112,6 +114,30 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
     {
         let reader: &mut DynamicReader<'p, '_> = self;
         reader.end_waits(silence);
+    }
+
+    /// The time of the last packet, or the end of the captures if that is later.
+    pub fn now(&self) -> Time {
+        self.streams.sink().sink().shared.now
+    }
+
+    /// The requests without a response, if the traffic was captured until `now`. Connections report their states again.
+    pub(crate) fn open_requests(&mut self, now: Time) -> OpenRequests {
+        let mut open = OpenRequests { now, ..OpenRequests::default() };
+        self.reassembler.review(now, &mut self.streams, |streams, connection, end| {
+            streams.sink().sink().add_open_requests(connection, end, &mut open)
+        });
+        open
+    }
+
+    pub(crate) fn has_new_transports(&mut self) -> bool {
+        !self.reassembler.transports().is_empty()
+    }
+
+    /// Says that a capture has gone on after its last packet. Call this before [`MessageReader::finish`].
+    pub(crate) fn extend_capture(&mut self, capture: u16, end: Time) {
+        self.reassembler.spans().extend(capture, end);
+        self.shared().now = self.now().max(end);
     }
 
     /// Leaves out what names and clusters don't depend on. Messages then come in the order in which they are found, and
@@ -354,10 +380,14 @@ impl DynamicReader<'_, '_> {
                 self.payloads.empty += u64::from(segment.payload.is_empty());
             }
             if segment.syn || packet.may_name_process() {
-                self.streams.sink().sink().shared.names.processes().add(packet, segment);
+                self.streams.sink().sink().shared.names.stamps().add(packet, segment);
             }
             // The proxy and `encode` only write connections to brokers, whatever their port and their first bytes are.
             let is_opening = segment.syn && segment.acknowledgment.is_none();
+            if is_opening {
+                let names = &self.streams.sink().sink().shared.names;
+                names.local_clients().open(segment.source, segment.destination, packet.time);
+            }
             if is_opening && TcpOutline::of(packet).is_some_and(|outline| outline.is_generated()) {
                 self.streams.sink_mut().sink_mut().expect_broker(segment.destination);
             }
@@ -439,6 +469,7 @@ impl DynamicReader<'_, '_> {
     fn process_rest(&mut self) {
         self.segments.finish();
         let now = self.shared().now;
+        self.reassembler.end_at(now);
         self.reassembler
             .finish_earlier(&mut self.streams, |streams, end| streams.sink_mut().sink_mut().shared.now = end);
         self.shared().now = now;

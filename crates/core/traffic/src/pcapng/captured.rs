@@ -18,6 +18,7 @@ pub struct CapturedPackets {
     names: Names,
     last_time: Time,
     packets: u64,
+    before_packets: Vec<u8>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -32,7 +33,18 @@ impl CapturedPackets {
     pub fn new(out: &mut Vec<u8>, comments: &[String], names: Names) -> Self {
         let program = concat!("kafkascope ", env!("CARGO_PKG_VERSION"));
         commented_section_header(out, comments.iter().map(String::as_str), Some(program));
-        Self { interfaces: HashMap::default(), names, last_time: Time::default(), packets: 0 }
+        Self {
+            interfaces: HashMap::default(),
+            names,
+            last_time: Time::default(),
+            packets: 0,
+            before_packets: Vec::new(),
+        }
+    }
+
+    /// Writes blocks once the first interface is described, which Wireshark expects right after the header.
+    pub fn add_before_packets(&mut self, blocks: Vec<u8>) {
+        self.before_packets = blocks;
     }
 
     /// Writes a packet that was read from `place`.
@@ -57,6 +69,7 @@ impl CapturedPackets {
             described_interface(out, &WrittenInterface { link, resolution, snap_length: 0, name, filter: None });
             next
         });
+        out.append(&mut self.before_packets);
         packet_of_interface(out, number, direction, packet, Resolution::Nanoseconds);
         self.last_time = packet.time;
         self.packets += 1;

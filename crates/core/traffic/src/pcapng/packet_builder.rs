@@ -112,6 +112,11 @@ impl PacketBuilder {
         self.last = (last, written);
     }
 
+    /// Whether it has written packets of a connection, and not its end.
+    pub fn has(&self, connection: ConnectionId) -> bool {
+        self.connections.contains_key(&connection)
+    }
+
     /// Writes a gap of one byte among the responses of a connection, so that readers don't take their absence for silence.
     /// A connection without any packet of the broker already shows that.
     pub fn missing_responses(&mut self, out: &mut Vec<u8>, connection: ConnectionId, time: Time) {

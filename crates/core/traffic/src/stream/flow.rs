@@ -555,14 +555,32 @@ impl Flow {
         }
         self.report(first, true, out);
         self.notifier.watch = None;
+        let end = self.end(how, first);
+        self.notifier.close(out.sink, end);
+        self.is_closed = true;
+        self.is_waiting = false;
+    }
+
+    /// How it would end if the capture ended now. `None` if it is over, or still waits for missing bytes.
+    pub(super) fn end_so_far(&mut self) -> Option<End> {
+        (!self.is_closed && !self.is_waiting).then(|| self.end(Close::EndOfCapture, self.first_close()))
+    }
+
+    /// Reports its state without a packet, if that has changed or someone waits.
+    pub(super) fn report_again<S: ?Sized>(&mut self, has_overdue_requests: bool, out: &mut Output<'_, S>) {
+        let is_initiator_low = self.initiator == Endpoint::Low;
+        let watch = self.notifier.watch.as_ref();
+        if watch.is_some_and(|watch| watch.is_outdated(is_initiator_low, has_overdue_requests, out.time)) {
+            self.report(self.first_close(), false, out);
+        }
+    }
+
+    fn end(&mut self, how: Close, first: Option<FirstClose>) -> End {
         let how = if self.reset.is_some() && how != Close::Finished { Close::Reset } else { how };
         let (responder, initiator) = self.halves.of(self.initiator.opposite());
         let is_answered = responder.has_data();
         let has_sent_more = [initiator.has_sent_more(), responder.has_sent_more()];
-        let is_one_way = self.is_one_way();
-        self.notifier.close(out.sink, End { how, first, is_answered, is_one_way, has_sent_more });
-        self.is_closed = true;
-        self.is_waiting = false;
+        End { how, first, is_answered, is_one_way: self.is_one_way(), has_sent_more }
     }
 
     /// Whether the capture lacks the packets of one side, as opposed to that side having sent none.

@@ -77,6 +77,13 @@ impl Spans {
         false
     }
 
+    /// Says that a capture has gone on after its last packet.
+    pub(crate) fn extend(&mut self, capture: u16, time: Time) {
+        if self.file(capture).is_some() {
+            self.packet(capture, time);
+        }
+    }
+
     #[cold]
     fn begin(&mut self, capture: usize, time: Time) {
         self.files.resize(self.files.len().max(capture + 1), None);

@@ -10,7 +10,7 @@ use super::flow::{Endpoint, Flow, Key};
 use super::output::Output;
 use super::silence::GAP_TIMEOUT;
 use super::transport::Watcher;
-use super::{Anchor, Close, Counters, Limits, Silence, Spans, StreamSink, Transport};
+use super::{Anchor, Close, ConnectionId, Counters, End, Limits, Silence, Spans, StreamSink, Transport};
 use crate::capture::{Packet, Segment, Signals, StreamNumbers};
 use crate::decisions::DecisionLog;
 use crate::holds::{Hold, Holds};
@@ -192,6 +192,33 @@ impl Reassembler {
                 self.with_flow(slot, sink, |flow, out| flow.stop_waiting(silence, out));
             }
         }
+    }
+
+    /// Passes each open connection to `visit`, with the end that it would have if the capture ended `now`. That returns
+    /// whether it has overdue requests. Outdated states of connections are reported again.
+    pub(crate) fn review<S: StreamSink + ?Sized>(
+        &mut self,
+        now: Time,
+        sink: &mut S,
+        mut visit: impl FnMut(&S, ConnectionId, End) -> bool,
+    ) {
+        // Silences are measured from the last segment.
+        let last_segment = std::mem::replace(&mut self.now.1, now);
+        for slot in 0..self.slots.len() as u32 {
+            if self.flow(slot).is_none_or(Flow::is_idle) {
+                continue;
+            }
+            self.with_flow(slot, sink, |flow, out| {
+                let has_overdue_requests = flow.end_so_far().is_some_and(|end| visit(out.sink, flow.id(), end));
+                flow.report_again(has_overdue_requests, out);
+            });
+        }
+        self.now.1 = last_segment;
+    }
+
+    /// Says that the capture has gone on until a time, although it may have no segment then.
+    pub(crate) fn end_at(&mut self, time: Time) {
+        self.now.1 = self.now.1.max(time);
     }
 
     #[inline]

@@ -33,6 +33,8 @@ pub struct Transport {
     pub opened: Mark,
     /// Time of the last packet.
     pub last: Time,
+    /// The time of this state. The capture has gone on at least until then.
+    pub captured_until: Time,
     /// How it began.
     pub start: Start,
     /// The side that sent the SYN or, if that wasn't captured, the first data.

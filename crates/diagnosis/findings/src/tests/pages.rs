@@ -108,8 +108,9 @@ fn advice_for_any_situation_has_at_most_three_steps() {
 
 #[test]
 fn causes_exist_and_have_no_cycles() {
-    // A broker that is waited for doesn't wait itself.
-    let is_other_broker = |cause: &crate::info::PossibleCause| cause.link == crate::info::Link::Awaited;
+    use crate::info::{Link, PossibleCause};
+    // A broker that is waited for doesn't wait itself, and a silent one is settled first.
+    let is_other_broker = |cause: &PossibleCause| matches!(cause.link, Link::Awaited | Link::Silent);
     let mut settled = Vec::new();
     for _ in infos() {
         let is_settled = |name| {

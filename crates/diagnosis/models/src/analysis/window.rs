@@ -10,6 +10,7 @@ use std::sync::Arc;
 use kafkascope_base::time::Time;
 use kafkascope_pipeline::{Report, Unit};
 use kafkascope_traffic::capture::Notice;
+use kafkascope_traffic::conversation::OpenRequests;
 use kafkascope_traffic::stream::{Spans, Transport};
 
 use super::{Analysis, AnalysisPart, AnalysisRenderer};
@@ -109,6 +110,13 @@ impl<'p> Report<'p> for Window<'p> {
             next.transport(transport.clone())?;
         }
         self.current.transport(transport)
+    }
+
+    fn open_requests(&mut self, open: &OpenRequests) -> io::Result<()> {
+        if let Some(next) = &mut self.next {
+            next.open_requests(open)?;
+        }
+        self.current.open_requests(open)
     }
 
     fn spans(&mut self, spans: Arc<Spans>) {

@@ -136,7 +136,8 @@ impl Clients {
     /// Clients that stop close their connections while fetches and lookups are waiting, which is no failure. So these only
     /// count once the broker is known to have closed the connection.
     fn count_if_dropped(&mut self, exchange: &Exchange<Observation<'_>>, connections: &Connections) {
-        let (Some(request), Outcome::Unanswered(Unanswered::Closed, _)) = (exchange.request(), exchange.outcome) else {
+        let (Some(request), Outcome::Unanswered(Unanswered::Closed { .. }, _)) = (exchange.request(), exchange.outcome)
+        else {
             return;
         };
         let Some(api) = request.key else { return };

@@ -32,7 +32,7 @@ pub use self::connection::{Connection, Ticket, with_transports};
 pub(crate) use self::network::DnsQuery;
 pub use self::network::{IcmpError, LookupRun, Network};
 pub use self::progress::Progress;
-pub use self::trouble::{CutOffWait, LostRequest, RefusedLogin, Requests, SlowTransfer, Trouble};
+pub use self::trouble::{LastWait, LostRequest, RefusedLogin, Requests, SlowTransfer, Trouble};
 pub(crate) use self::usage::{Purposes, Usage};
 use crate::observation::{Observation, Symbol};
 
@@ -54,6 +54,8 @@ pub struct Connections {
     /// In a successor, the traffic before this time is unknown.
     start: Option<Time>,
     has_forgotten: bool,
+    /// The connections of live traffic whose unanswered requests may still get their responses.
+    waiting: HashSet<u64>,
     pub network: Network,
 }
 
@@ -146,6 +148,12 @@ impl Connections {
     }
 
     pub(super) fn exchange(&mut self, exchange: &Exchange<Observation<'_>>) {
+        if !self.waiting.is_empty()
+            && let Some(request) = exchange.request().filter(|request| request.expects_response())
+            && self.waiting.remove(&request.connection)
+        {
+            self.forget_last_wait(request.connection);
+        }
         if let Some(resend) = exchange.resends
             && let Some(request) = exchange.request()
             && !resend.was_rejected
@@ -158,7 +166,29 @@ impl Connections {
             && let Some(message) = exchange.request().or(exchange.response())
             && let Some(connection) = self.find(message.connection)
         {
-            connection.add_trouble(exchange);
+            connection.trouble_mut().add(exchange);
+        }
+    }
+
+    /// Adds a request of live traffic that is unanswered so far.
+    pub(super) fn add_waiting(&mut self, exchange: &Exchange<Observation<'_>>) {
+        let Some(number) = exchange.request().map(|request| request.connection) else { return };
+        if let Some(connection) = self.find(number) {
+            connection.trouble_mut().add_to_last_wait(exchange);
+            self.waiting.insert(number);
+        }
+    }
+
+    /// Forgets all that [`Connections::add_waiting`] has added.
+    pub(super) fn forget_waiting(&mut self) {
+        for number in std::mem::take(&mut self.waiting) {
+            self.forget_last_wait(number);
+        }
+    }
+
+    fn forget_last_wait(&mut self, number: u64) {
+        if let Some(connection) = self.find(number) {
+            connection.trouble_mut().forget_last_wait();
         }
     }
 

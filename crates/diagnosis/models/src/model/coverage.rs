@@ -52,6 +52,8 @@ pub struct Coverage {
     pub lacks_records: bool,
     last_message: Option<Time>,
     last_packet: Option<Time>,
+    /// The capture has gone on until then, maybe without packets.
+    end: Option<Time>,
     /// The times that the files of each capture point cover.
     spans: Arc<Spans>,
     /// The connections that have missed something, by number.
@@ -146,7 +148,7 @@ impl Coverage {
 
     /// The coverage for a follower that starts with these connections.
     pub(super) fn successor(&self, connections: &Connections) -> Self {
-        let mut next = Self { last_packet: self.last_packet, ..Self::new(self.filtering) };
+        let mut next = Self { last_packet: self.last_packet, end: self.end, ..Self::new(self.filtering) };
         for (number, resumed) in self.resumed.rows().filter(|(number, _)| connections.get(**number).is_some()) {
             let (_, inherited) = next.resumed.row(*number);
             *inherited = *resumed;
@@ -154,8 +156,13 @@ impl Coverage {
         next
     }
 
-    pub(super) fn transport(&mut self, transport: &Transport) {
+    pub(super) fn extend_to(&mut self, time: Time) {
         self.invalidate_indexes();
+        self.end = self.end.max(Some(time));
+    }
+
+    pub(super) fn transport(&mut self, transport: &Transport) {
+        self.extend_to(transport.captured_until);
         self.last_packet = self.last_packet.max(Some(transport.last));
         self.has_missed_packets |= transport.total(|sent| sent.not_captured) > 0;
     }

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use foldhash::HashSet;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_query::exchange::{Exchange, Exchanges};
+use kafkascope_query::exchange::{Exchange, Exchanges, Outcome};
 use kafkascope_traffic::capture::Notice;
-use kafkascope_traffic::conversation::{ConnectionEvent, Event, Item};
+use kafkascope_traffic::conversation::{ConnectionEvent, Event, Item, OpenRequests};
 use kafkascope_traffic::stream::Transport;
 
 use super::{Models, Observations, Observer};
@@ -144,6 +144,17 @@ impl<'p> Follower<'p> {
     pub fn transport(&mut self, transport: Arc<Transport>) {
         self.models.coverage.transport(&transport);
         self.models.connections.transport(transport);
+    }
+
+    /// Replaces the requests of live traffic that are unanswered so far.
+    pub fn open_requests(&mut self, open: &OpenRequests) {
+        let Models { connections, coverage, .. } = &mut self.models;
+        coverage.extend_to(open.now);
+        connections.forget_waiting();
+        for (request, reason, until) in open.unanswered() {
+            let outcome = Outcome::Unanswered(reason, until);
+            self.exchanges.preview(request, outcome, |exchange| connections.add_waiting(exchange));
+        }
     }
 
     pub fn notice(&mut self, notice: Notice) {

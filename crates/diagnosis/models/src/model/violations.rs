@@ -264,13 +264,13 @@ impl Violations {
                     violation.accepted += 1;
                     violation.deferred += u64::from(response.is_some_and(|response| response.has(Field::Error)));
                 }
-                Outcome::Unanswered(Unanswered::Closed, _) => {
+                Outcome::Unanswered(Unanswered::Closed { .. }, _) => {
                     violation.closed += 1;
                     violation.closed_after_response += u64::from(is_misanswered);
                 }
                 _ if is_misanswered => {}
                 Outcome::Unanswered(Unanswered::Skipped, _) => violation.ignored += 1,
-                Outcome::Unanswered(Unanswered::EndOfCapture, end) if is_long_wait(request, end) => {
+                Outcome::Unanswered(Unanswered::EndOfCapture(_), end) if is_long_wait(request, end) => {
                     violation.ignored += 1;
                 }
                 _ => {}

@@ -153,7 +153,7 @@ impl<'m> Connectivity<'m> {
         /// This bounds the work. A client that has given up connects again at once.
         const MAX_COMPARED: usize = 256;
 
-        let asked = connection.overdue_requests()?.first()?;
+        let asked = connection.due_requests()?.first()?;
         let resent = connection.resent_elsewhere.filter(|time| *time > asked);
         if !connection.may_hide_close() {
             return resent;

@@ -7,7 +7,7 @@ use kafkascope_pipeline::LARGE;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_query::exchange::{Listed, Outcome};
 use kafkascope_query::history::History;
-use kafkascope_traffic::conversation::Message;
+use kafkascope_traffic::conversation::{Message, Unanswered};
 
 use super::Summarized;
 use crate::ndjson::NdjsonWriter;
@@ -67,8 +67,9 @@ pub(super) fn write_line(
             text.extend_from_slice(object);
         }
     }
-    // Without this mark, a request that had to leave at the memory limit would look unanswered.
-    if has_reached_limit && exchange.outcome == Outcome::Pending {
+    // Without this mark, it would seem that the request never gets a response.
+    let may_still_be_answered = matches!(exchange.outcome, Outcome::Unanswered(Unanswered::Waiting(_), _));
+    if may_still_be_answered || has_reached_limit && exchange.outcome == Outcome::Pending {
         text.extend_from_slice(b",\"outcome\":\"pending\"");
     }
     text.extend_from_slice(b"}\n");

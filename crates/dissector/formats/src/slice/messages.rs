@@ -9,7 +9,7 @@ use kafkascope_base::units::counted;
 use kafkascope_index::packets::PacketCursor;
 use kafkascope_index::{MessageBuffer, Step};
 use kafkascope_protocol::protocol::Side;
-use kafkascope_traffic::capture::is_wrong_stamp;
+use kafkascope_traffic::capture::{LocalClient, is_wrong_stamp};
 use kafkascope_traffic::conversation::{Event, Message, Unanswered};
 use kafkascope_traffic::pcapng::PacketBuilder;
 use kafkascope_traffic::stream::ConnectionId;
@@ -24,6 +24,15 @@ pub struct SavedMessages {
     pub messages: u64,
     pub omissions: Omissions,
     level: Level,
+}
+
+/// What all attempts at a slice have in common.
+struct Context {
+    messages: u64,
+    topics: Pairs,
+    clients: Vec<LocalClient>,
+    /// The block with the end of the capture, or nothing.
+    end: Vec<u8>,
 }
 
 impl SavedMessages {
@@ -51,23 +60,27 @@ impl<'p> Slicer<'_, 'p> {
         // A slice has the known names of its topic ids, unless names are withheld.
         let named = if self.level < Level::All { self.index.topics().changed_since(0) } else { Vec::new() };
         let topics = named_topics(self.index, named, numbers.clone())?;
+        let clients = self.local_clients(numbers.clone())?;
+        let end = self.end_block(numbers.clone(), &self.index.status().open_requests);
         let messages = numbers.clone().count() as u64;
-        let omissions = self
-            .write_verified(target, &mut |attempt| self.generate(&mut numbers.clone(), messages, &topics, attempt))?;
+        let context = Context { messages, topics, clients, end };
+        let omissions =
+            self.write_verified(target, &mut |attempt| self.generate(&mut numbers.clone(), &context, attempt))?;
         Ok(SavedMessages { messages, omissions, level: self.level })
     }
 
     fn generate(
         &self,
         numbers: &mut dyn Iterator<Item = u64>,
-        count: u64,
-        topics: &Pairs,
+        Context { messages: count, topics, clients, end }: &Context,
         attempt: &mut Attempt<'_, '_, 'p>,
     ) -> io::Result<Written> {
         let index = self.index;
         let comments: Vec<String> = self.mark().into_iter().chain(attempt.topic_comments(topics)).collect();
         let mut builder = PacketBuilder::with_comments(&mut attempt.draft.blocks, &comments);
         let header_length = attempt.draft.blocks.len() as u64;
+        let client_blocks = attempt.client_blocks(clients);
+        attempt.draft.blocks.extend(client_blocks);
         for transport in index.transports(&mut 0).0 {
             if let Some((connection, generator)) = transport.connection.zip(transport.generator) {
                 builder.mark_as(connection, generator);
@@ -99,9 +112,14 @@ impl<'p> Slicer<'_, 'p> {
             }
             builder.message(&mut attempt.draft.blocks, &message, &frame, &after_gap, &comments);
             attempt.draft.write_some()?;
-            self.report(done, count)?;
+            self.report(done, *count)?;
         }
+        // Otherwise, the connections that go on would seem to have fallen silent.
+        let has_all_last_messages = !ends.unfinished.keys().any(|connection| builder.has(*connection));
         ends.write_rest(&mut builder, &mut attempt.draft.blocks);
+        if has_all_last_messages {
+            attempt.draft.blocks.extend(end);
+        }
         attempt.draft.write_all()?;
         Ok(Written { header_length, inventory })
     }

@@ -12,7 +12,7 @@ use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
 use kafkascope_index::packets::{PacketCursor, PacketEntry};
 use kafkascope_index::{IndexError, Step};
-use kafkascope_traffic::capture::Names;
+use kafkascope_traffic::capture::{LocalClient, Names};
 use kafkascope_traffic::pcapng::{CapturedPackets, PacketBuilder, WrittenPacket};
 use kafkascope_traffic::topic_sources::Pairs;
 
@@ -85,12 +85,16 @@ impl<'p> Slicer<'_, 'p> {
     /// # Errors
     /// As [`Slicer::write_messages`], and if no packet is chosen.
     pub fn write_packets(&self, choice: &PacketChoice<'_>, target: Target<'_>) -> io::Result<SavedPackets> {
+        // In this order, the chosen packets reach at least to that time.
+        let open = self.index.status().open_requests;
         let chosen = Chosen::new(self.index, choice)?;
         let topics = self.topics_of(&chosen)?;
+        let clients = self.local_clients(self.messages_of(&chosen))?;
+        let end = if chosen.has_period() { Vec::new() } else { self.end_block(self.messages_of(&chosen), &open) };
         let mut counts = Counts::default();
         let mut omissions = self.write_verified(target, &mut |attempt| {
             counts = Counts::default();
-            self.copy(&chosen, &topics, attempt, &mut counts)
+            self.copy(&chosen, &topics, &clients, &end, attempt, &mut counts)
         })?;
         if self.level == Level::None {
             omissions.left_out = self.index.extras().without_packet_comments().names();
@@ -109,20 +113,27 @@ impl<'p> Slicer<'_, 'p> {
             _ if chosen.is_all() => self.index.given_topics(),
             _ => self.index.topics().changed_since(0),
         };
+        named_topics(self.index, wanted, self.messages_of(chosen))
+    }
+
+    /// The numbers of the messages on the chosen connections.
+    fn messages_of(&self, chosen: &Chosen<'_>) -> impl Iterator<Item = u64> {
         let last = self.index.len();
-        let entries = self.index.entries(0, Step::Forward).take_while(|entry| entry.index <= last);
-        let own = entries.filter(|entry| chosen.streams.connections.contains(&entry.connection));
-        named_topics(self.index, wanted, own.map(|entry| entry.index))
+        let entries = self.index.entries(0, Step::Forward).take_while(move |entry| entry.index <= last);
+        entries.filter(|entry| chosen.streams.connections.contains(&entry.connection)).map(|entry| entry.index)
     }
 
     fn copy(
         &self,
         chosen: &Chosen<'_>,
         topics: &Pairs,
+        clients: &[LocalClient],
+        end: &[u8],
         attempt: &mut Attempt<'_, '_, 'p>,
         counts: &mut Counts,
     ) -> io::Result<Written> {
         let mut file = self.start_file(topics, attempt);
+        file.add_before_packets(attempt.client_blocks(clients));
         let header_length = attempt.draft.blocks.len() as u64;
         let mut cursor = PacketCursor::new(self.index);
         let mut masker = Masker::new(self, chosen);
@@ -155,6 +166,7 @@ impl<'p> Slicer<'_, 'p> {
         }
         counts.mixes_link_types = file.mixes_link_types();
         file.finish(&mut attempt.draft.blocks, self.index.status().drops);
+        attempt.draft.blocks.extend(end);
         attempt.draft.write_all()?;
         Ok(Written { header_length, inventory: self.inventory(&saved) })
     }

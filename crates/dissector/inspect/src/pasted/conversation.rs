@@ -10,7 +10,9 @@ use kafkascope_protocol::dissect::{LayoutMatch, MessageLayout, RequestHead, Topi
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::{SIZE_LENGTH, correlation_id};
 use kafkascope_traffic::capture::Names;
-use kafkascope_traffic::conversation::{AnsweredRequest, Envelope, Event, Message, MessageKind, Timing, Unanswered};
+use kafkascope_traffic::conversation::{
+    AnsweredRequest, Envelope, Event, Message, MessageKind, Standing, Timing, Unanswered,
+};
 use kafkascope_traffic::stream::ConnectionId;
 
 /// Stands for both ends of pasted messages.
@@ -78,8 +80,9 @@ impl<'p> Conversation<'p> {
         // Some rules wait for the outcome of a request.
         let end = self.messages.last().map_or(0, |(envelope, _)| envelope.index) + 1;
         let requests = self.messages.iter().filter(|(envelope, _)| envelope.layout.side == Side::Request);
-        let unanswered =
-            |request: &Envelope<'_>| Event::Unanswered(request.index, Unanswered::EndOfCapture, request.time);
+        let unanswered = |request: &Envelope<'_>| {
+            Event::Unanswered(request.index, Unanswered::EndOfCapture(Standing::Due), request.time)
+        };
         let events = requests.map(|(request, _)| (end, unanswered(request))).collect();
         let read = Box::new(move |process: &mut dyn FnMut(&Message<'_, 'p>) -> bool| {
             let names = &Names::default();

@@ -1,4 +1,4 @@
-//! Counts the messages of a stream that a file would have given more: the name of a topic, a cluster or a broker.
+//! Counts the messages of a stream that a file would have given more: the name of a topic, a cluster, a broker or a process.
 //!
 //! Names are versioned, so it is enough to count the messages of each version, and to compare that with the last one.
 
@@ -11,9 +11,10 @@ use kafkascope_base::units::counted;
 use kafkascope_protocol::dissect::{TopicId, TopicNames};
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_protocol::select::TopicReader;
+use kafkascope_traffic::capture::LocalClients;
 use kafkascope_traffic::conversation::Message;
 
-use super::{MAX_COMBINATIONS, first_and_others};
+use super::{MAX_COMBINATIONS, OpenProcesses, first_and_others};
 
 /// The messages that went by before something about them was known.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -25,6 +26,8 @@ pub struct Early {
     pub clusters: BTreeSet<SocketAddr>,
     /// The servers whose node id or host came late.
     pub brokers: BTreeSet<SocketAddr>,
+    /// The ids of the processes that were found late.
+    pub processes: BTreeSet<u32>,
 }
 
 impl Early {
@@ -35,6 +38,7 @@ impl Early {
             topics.map(|topics| format!("the name of topic {topics}")),
             servers(&self.clusters).map(|servers| format!("the cluster of {servers}")),
             servers(&self.brokers).map(|servers| format!("the broker at {servers}")),
+            first_and_others(self.processes.iter().map(ToString::to_string), "or").map(|ids| format!("process {ids}")),
         ];
         let late = late.into_iter().flatten().reduce(|one, other| format!("{one}, or {other}"))?;
         Some(format!("{} went by before {late} was known", counted(self.messages, "message", "messages")))
@@ -47,6 +51,7 @@ pub(super) struct EarlyMessages<'p> {
     /// The names that messages have come with.
     versions: Vec<TopicNames>,
     counts: HashMap<Knowledge, u64>,
+    processes: OpenProcesses,
 }
 
 /// What messages have in common for which later ones make the same difference.
@@ -57,6 +62,8 @@ struct Knowledge {
     version: usize,
     /// Sorted.
     unnamed: Vec<TopicId>,
+    /// Its connection, if that had no process.
+    client: Option<u64>,
 }
 
 /// The counts, with what the output has asked for.
@@ -65,6 +72,8 @@ pub(super) struct Lookups {
     counts: Vec<(Knowledge, u64)>,
     has_lacked_cluster_id: bool,
     has_asked_for_broker: bool,
+    /// The ids of the processes that were asked for too early, by connection.
+    processes: HashMap<u64, u32>,
 }
 
 impl<'p> EarlyMessages<'p> {
@@ -78,7 +87,9 @@ impl<'p> EarlyMessages<'p> {
         if !has_room {
             unnamed.truncate(1);
         }
-        let knowledge = Knowledge { server: message.broker, version: self.versions.len().saturating_sub(1), unnamed };
+        let client = if has_room { self.processes.add(message) } else { None };
+        let version = self.versions.len().saturating_sub(1);
+        let knowledge = Knowledge { server: message.broker, version, unnamed, client };
         if self.counts.len() < 4 * MAX_COMBINATIONS || self.counts.contains_key(&knowledge) {
             *self.counts.entry(knowledge).or_default() += 1;
         }
@@ -98,12 +109,16 @@ impl<'p> EarlyMessages<'p> {
     }
 
     /// What nothing has looked up can't have changed the result. `names` are those at the end of the input.
-    pub(super) fn of_lookups(self, names: &TopicNames) -> Lookups {
+    pub(super) fn of_lookups(self, names: &TopicNames, clients: &LocalClients) -> Lookups {
         let mut counts: Vec<_> = self.counts.into_iter().collect();
         for (knowledge, _) in &mut counts {
             knowledge.unnamed.retain(|id| names.had_no_name(*id));
         }
+        let asked = counts.iter().filter_map(|(knowledge, _)| knowledge.client).filter(|_| clients.was_asked());
+        let processes =
+            asked.filter_map(|client| Some((client, self.processes.found(client, clients)?.pid?))).collect();
         Lookups {
+            processes,
             versions: self.versions,
             counts,
             has_lacked_cluster_id: names.has_lacked_cluster_id(),
@@ -116,17 +131,19 @@ impl Lookups {
     /// `names` include the inferred ones, if the output would have had those.
     pub(super) fn finish(self, names: &TopicNames) -> Early {
         let mut early = Early::default();
-        for &(Knowledge { server, version, ref unnamed }, count) in &self.counts {
+        for &(Knowledge { server, version, ref unnamed, client }, count) in &self.counts {
             let Some(then) = self.versions.get(version) else { continue };
             let topics: Vec<Arc<str>> = unnamed.iter().filter_map(|id| names.name(*id)).collect();
             let cluster = self.is_cluster_late(server, then, names).then_some(server);
             let broker = (self.has_asked_for_broker && then.broker(server) != names.broker(server)).then_some(server);
-            if !topics.is_empty() || cluster.is_some() || broker.is_some() {
+            let process = client.and_then(|connection| self.processes.get(&connection));
+            if !topics.is_empty() || cluster.is_some() || broker.is_some() || process.is_some() {
                 early.messages += count;
             }
             early.topics.extend(topics);
             early.clusters.extend(cluster);
             early.brokers.extend(broker);
+            early.processes.extend(process);
         }
         early
     }

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use kafkascope_base::units::counted;
 use kafkascope_base::user_info::user_info;
 use kafkascope_index::MessageBuffer;
+use kafkascope_pipeline::HIDDEN_PROCESSES;
 use kafkascope_protocol::dissect::{FetchGroups, Inferences};
 use kafkascope_query::filter::{ConditionSet, Filter};
 use kafkascope_report::inference;
@@ -29,6 +30,9 @@ pub(super) struct TopicNames {
     version: u64,
     inferences: Option<Inferences>,
     fetch_groups: Option<FetchGroups>,
+    /// How often connections had got their processes.
+    processes: u64,
+    has_noted_hidden_processes: bool,
     /// The number of messages when the filter was last started again to infer names, and the earliest time for the next try.
     inference_tried_with: u64,
     next_inference: Option<Instant>,
@@ -176,7 +180,7 @@ impl List {
         self.filter.anchor = None;
     }
 
-    /// Refreshes rows, the tree, the filter and pages if topics have new names.
+    /// Refreshes rows, the tree, the filter and pages if topics have new names, or clients new processes.
     pub(crate) fn apply_topic_names(&mut self, context: &Context, input: &InputProgress) -> Requests {
         let mut requests = Requests::none();
         self.find_groups_for_column(context, input);
@@ -185,7 +189,9 @@ impl List {
         let has_new_inferences = topics.inferences() != self.topic_names.inferences.as_ref();
         let has_new_names = topics.version() != self.topic_names.version || has_new_inferences || has_new_groups;
         let is_inference_due = self.is_inference_due(context, input);
-        if !has_new_names && !is_inference_due || input.is_paused() {
+        let processes = context.index.names().local_clients().changes();
+        let has_new_processes = processes != self.topic_names.processes && self.asks_for_processes();
+        if !has_new_names && !has_new_processes && !is_inference_due || input.is_paused() {
             return requests;
         }
         if !input.has_ended() && self.topic_names.not_before.is_some_and(|time| !context.clock.has_reached(time)) {
@@ -204,6 +210,7 @@ impl List {
         shown.version = topics.version();
         shown.inferences = topics.inferences().cloned();
         shown.fetch_groups = topics.fetch_groups().cloned();
+        shown.processes = processes;
         shown.not_before = now.checked_add(pause);
         shown.contradictions = contradictions;
         if is_inference_due {
@@ -216,6 +223,19 @@ impl List {
         self.filter.again = Some(MessageList { forgotten: self.messages().forgotten, ..MessageList::of(Vec::new()) });
         self.filter.start(filter);
         requests
+    }
+
+    fn asks_for_processes(&self) -> bool {
+        self.pane.fields.shows_processes() || self.filter.parsed.as_ref().is_some_and(Filter::asks_for_processes)
+    }
+
+    /// Says once that processes are missing for lack of permission.
+    pub(crate) fn note_hidden_processes(&mut self, context: &Context) -> Requests {
+        if self.topic_names.has_noted_hidden_processes || !context.index.names().local_clients().was_hidden() {
+            return Requests::none();
+        }
+        self.topic_names.has_noted_hidden_processes = true;
+        notify(HIDDEN_PROCESSES)
     }
 
     fn pause_between_names(&self) -> Duration {

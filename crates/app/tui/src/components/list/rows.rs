@@ -1,8 +1,9 @@
 //! What the rows show: their columns, their decoded texts, and exchanges instead of messages.
 
+use kafkascope_base::time::Time;
 use kafkascope_config::action::ViewKind;
 use kafkascope_formats::time_format::TimeFormat;
-use kafkascope_query::row::NO_RESPONSE;
+use kafkascope_query::row::{Cell, NO_RESPONSE, Pace, Row};
 
 use super::List;
 use crate::components::context::Context;
@@ -76,14 +77,21 @@ impl List {
         self.resent.update(input);
     }
 
-    pub(crate) fn lay_out(&mut self, context: &Context) {
+    pub(crate) fn lay_out(&mut self, context: &Context, input: &InputProgress) {
         if self.len() == 0 {
             return;
         }
-        let area = context.panes.areas.list;
-        self.pane.add_notes(area.height.into(), |request| {
-            let is_lost = context.index.outcome(request).is_lost();
-            [is_lost.then_some(NO_RESPONSE), self.resent.contains(request).then_some("resent")]
+        let (area, index, open) = (context.panes.areas.list, &context.index, &input.status().open_requests);
+        self.pane.update_requests(area.height.into(), |row| {
+            if index.outcome(row.index, open).is_unanswered() {
+                row.add_note(NO_RESPONSE);
+            } else {
+                row.remove_note(NO_RESPONSE);
+            }
+            if self.resent.contains(row.index) {
+                row.add_note("resent");
+            }
+            show_age(row, index.entry(row.index).and_then(|entry| index.age(&entry, open)));
         });
         let has_marks = !self.marks().is_empty() || !self.selected_rows.is_empty();
         self.pane.lay_out(area, self.sorted_by(), has_marks);
@@ -137,4 +145,17 @@ impl List {
             Readiness::Complete
         }
     }
+}
+
+/// Shows for how long a request has waited, as the least that its latency can be.
+fn show_age(row: &mut Row, age: Option<i64>) {
+    const TENTH: i64 = Time::SECOND / 10;
+    let text = match age.map_or(0, |age| age / TENTH) {
+        // Most requests are answered before anyone could read that.
+        0 => String::new(),
+        tenths @ ..10_000 => format!("≥{}.{} s", tenths / 10, tenths % 10),
+        tenths => format!("≥{} min", tenths / 600),
+    };
+    row.replace(Cell::Latency, &text);
+    row.pace = age.map_or_default(Pace::of);
 }

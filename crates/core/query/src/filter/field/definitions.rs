@@ -156,7 +156,7 @@ fields! {
     }
     Pid {
         name: "pid",
-        about: "process id, if the capturing tool records it",
+        about: "process id of a client on the capturing host",
         ty: FieldType::Number,
         extent: Extent::Client,
         getter: Getter::Envelope(Number(|message| message.process()?.pid.map(i64::from))),
@@ -289,7 +289,7 @@ fields! {
     }
     Unanswered {
         name: "unanswered",
-        about: "request without a response",
+        about: "request that the broker has skipped, cut off or left waiting",
         ty: FieldType::Flag,
         getter: Getter::Exchange(|exchange| CellRef::Flag(exchange.is_unanswered)),
     }

@@ -173,7 +173,10 @@ impl Input {
             match self.bytes().wait(timeout) {
                 Arrived::Bytes if self.reader.read_more() => {}
                 Arrived::Bytes | Arrived::End => break,
-                Arrived::Nothing => return false,
+                Arrived::Nothing => {
+                    self.reader.read_buffered();
+                    return false;
+                }
             }
         }
         true

@@ -15,10 +15,11 @@ use crate::conversation::detect::Detection;
 use crate::conversation::fetch_sessions::{Fetch, FetchedTopics};
 use crate::conversation::in_flight::{Call, IdUse, InFlightRequest, ReadsMetadataLog, Unpairable};
 use crate::conversation::is_placeholder;
-use crate::conversation::message::{MessageKind, Unanswered};
+use crate::conversation::message::MessageKind;
 use crate::conversation::shared::{MessageSink, Shared};
 use crate::conversation::timing::Wait;
 use crate::conversation::topics::names_metadata_log;
+use crate::conversation::unanswered::Unanswered;
 use crate::conversation::unawaited::UnawaitedRequest;
 
 impl KafkaConnection {

@@ -408,6 +408,12 @@ impl KafkaConnection {
         overlap.saturating_sub(self.round_trip.estimate(self.connection.round_trip))
     }
 
+    /// From when on the broker could handle the next request, and whether a quota had held it up until then.
+    pub(super) fn turn(&self) -> Option<(Time, bool)> {
+        let last = self.last_response?;
+        Some(if let Mute::Until(end) = last.mute { (end, true) } else { (last.time, false) })
+    }
+
     /// The time of the oldest response that waits for its request.
     #[inline]
     pub(super) fn early_since(&self) -> Option<Time> {

@@ -19,7 +19,8 @@ use super::{MessageSink, Shared};
 use crate::conversation::buffers::SharedBuffer;
 use crate::conversation::connection_event::{ConnectionEvent, ConnectionEventKind};
 use crate::conversation::legs::{Examined, Legs, Urgency};
-use crate::conversation::message::{Envelope, Message, OwnedMessage, Unanswered};
+use crate::conversation::message::{Envelope, Message, OwnedMessage};
+use crate::conversation::unanswered::Unanswered;
 use crate::holds::{Holds, earlier};
 use crate::stream::ConnectionId;
 
@@ -95,7 +96,8 @@ struct Moved {
 #[derive(Debug, Clone, Copy)]
 struct MovedRequest {
     position: Time,
-    number: u64,
+    /// It gets its final number when it is passed on.
+    number: Option<u64>,
     tag: u64,
 }
 
@@ -114,6 +116,12 @@ impl Held<'_> {
 impl<'p> Order<'p> {
     pub(in crate::conversation) fn is_empty(&self) -> bool {
         self.held.is_empty() && self.undecided.is_empty()
+    }
+
+    /// The number that the sink knows a request by, unless it is still held back.
+    pub(in crate::conversation) fn final_number(&self, connection: ConnectionId, provisional: u64) -> Option<u64> {
+        let moved = self.connections.get(&connection).and_then(|moved| moved.requests.get(&provisional));
+        moved.map_or(Some(provisional), |moved| moved.number)
     }
 
     /// Messages that are found from now on are not older than this.
@@ -220,7 +228,7 @@ impl<'p> Order<'p> {
         }
         let provisional = answered.request;
         if let Some(request) = moved.requests.remove(&provisional) {
-            (answered.request, answered.tag) = (request.number, request.tag);
+            (answered.request, answered.tag) = (request.number.unwrap_or(provisional), request.tag);
         }
         moved.answered = (provisional, answered.request);
     }
@@ -238,7 +246,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
     pub(in crate::conversation) fn await_response(&mut self, connection: ConnectionId, number: u64) -> u64 {
         let Some(position) = self.order.last else { return self.sink.request_tag() };
         let requests = &mut self.order.connections.entry(connection).or_default().requests;
-        requests.insert(number, MovedRequest { position, number, tag: 0 });
+        requests.insert(number, MovedRequest { position, number: None, tag: 0 });
         0
     }
 
@@ -382,7 +390,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
                 sink.buffer(order.buffer.as_ref());
                 let Some(moved) = order.connections.get_mut(&connection) else { return };
                 if let Some(request) = moved.requests.get_mut(&provisional) {
-                    (request.number, request.tag) = (order.passed, sink.request_tag());
+                    (request.number, request.tag) = (Some(order.passed), sink.request_tag());
                     if moved.requests.len() > MAX_REQUESTS && order.held.is_empty() && order.undecided.is_empty() {
                         moved.requests.pop_first();
                     }
@@ -390,7 +398,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
             }
             Held::Unanswered(connection, request, reason, time) => {
                 let moved = order.connections.get_mut(&connection).and_then(|moved| moved.requests.remove(&request));
-                sink.unanswered(moved.map_or(request, |moved| moved.number), reason, time);
+                sink.unanswered(moved.and_then(|moved| moved.number).unwrap_or(request), reason, time);
             }
             Held::Connection(event) => sink.connection(&event),
             Held::Comment(packet, text) => sink.comment(packet, &text),

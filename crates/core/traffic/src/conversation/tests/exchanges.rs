@@ -21,10 +21,11 @@ fn responses(connection: &mut TestConnection<'_>, correlations: impl IntoIterato
 #[test]
 fn pending_requests_are_reported_at_the_end() {
     let catalog = Catalog::builtin();
+    let closed = Unanswered::Closed { is_by_client: false, standing: Standing::Due };
     for (how, reason) in [
-        (Close::Finished, Unanswered::Closed),
-        (Close::Reset, Unanswered::Closed),
-        (Close::EndOfCapture, Unanswered::EndOfCapture),
+        (Close::Finished, closed),
+        (Close::Reset, closed),
+        (Close::EndOfCapture, Unanswered::EndOfCapture(Standing::Due)),
         (Close::Evicted, Unanswered::NotCaptured),
         (Close::Reused, Unanswered::NotCaptured),
     ] {
@@ -243,7 +244,7 @@ fn each_request_has_one_outcome() {
         }
         reasons.append(&mut reader.sink().reasons);
     }
-    assert!(reasons.contains(&Unanswered::EndOfCapture) && reasons.contains(&Unanswered::NotCaptured));
+    assert!(reasons.contains(&Unanswered::EndOfCapture(Standing::Held)) && reasons.contains(&Unanswered::NotCaptured));
     // Brokers answer in order.
     assert!(!reasons.contains(&Unanswered::Skipped));
 }

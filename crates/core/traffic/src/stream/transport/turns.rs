@@ -287,10 +287,18 @@ impl Asker {
         self.waits.unheard.retain(|it| it.times.1 >= before);
     }
 
+    pub(super) fn is_waiting(&self) -> bool {
+        self.open_wait().is_some()
+    }
+
+    fn open_wait(&self) -> Option<Question> {
+        self.open.filter(|open| open.arrived.is_some() && self.expects_answer(open))
+    }
+
     /// With the wait that is still going on.
     pub(super) fn state(&self, now: Time, other: &Voice) -> Waits {
         let mut waits = self.waits.clone();
-        if let Some(open) = self.open.filter(|open| open.arrived.is_some() && self.expects_answer(open)) {
+        if let Some(open) = self.open_wait() {
             waits.add((now, now.since(open.asked)), self.unheard(&open, now, other));
         }
         waits

@@ -128,6 +128,13 @@ impl Watch {
         }
     }
 
+    /// Whether a report is due although no packet has come. `is_waited_on` says that messages show a wait.
+    pub(in crate::stream) fn is_outdated(&self, is_initiator_first: bool, is_waited_on: bool, now: Time) -> bool {
+        let [first, second] = &self.askers;
+        let initiator = if is_initiator_first { first } else { second };
+        now.since(self.reported) >= INTERVAL && (self.last > self.reported || is_waited_on || initiator.is_waiting())
+    }
+
     /// Forgets what came between the SYNs, because it doesn't belong to the connection.
     pub(in crate::stream) fn forget_interruption(&mut self) {
         self.sides.iter_mut().for_each(Sender::forget_interruption);
@@ -193,6 +200,7 @@ impl Watch {
             connection: Some(connection.id).filter(|id| id.0 > 0),
             opened: self.opened,
             last: self.last,
+            captured_until: now,
             start,
             client: Peer { address: connection.initiator, round_trip: self.client_round_trip, sent: client },
             server: Peer { address: connection.responder, round_trip: connection.round_trip, sent: server },

@@ -77,7 +77,7 @@ impl Evidence {
         self.connections.add_packets(connection.peers(), []);
         self.connections.extend_to(connection.opened());
         self.connections.is_selected |= connection.is_selected;
-        if let Some(requests) = connection.overdue_requests() {
+        if let Some(requests) = connection.due_requests() {
             self.connections.cite_also(requests);
         }
     }

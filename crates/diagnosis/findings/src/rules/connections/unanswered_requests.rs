@@ -1,24 +1,21 @@
 //! `unanswered-requests`: `count` requests of a client get no response, or one gets none in five seconds.
 //!
-//! A request counts if the broker has skipped it, or if its response was due when the connection or the capture ended. The
-//! capture must have everything that the broker sent during the wait. It is a note if brokers have only cut off the
-//! requests that were under way, as any restart does.
+//! It counts the requests that [are unanswered](Unanswered::is_unanswered), if the capture has everything that the broker sent
+//! during the wait. It is a note if brokers have only cut off the requests that were under way, as any restart does.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use kafkascope_base::units;
-use kafkascope_models::model::{Requests, Trouble};
+use kafkascope_models::model::{LastWait, Requests, Trouble};
 use kafkascope_protocol::protocol::Side;
+use kafkascope_traffic::conversation::{MAX_DUE, MIN_TIMEOUT, Unanswered};
 
 use crate::defaults::is_below_timeout;
 use crate::prelude::*;
 
-/// One request is enough if it has waited this long. It is a margin below the default timeouts of clients, such as 10 s
-/// in franz-go and 30 s in Java.
-const LONG_WAIT: Duration = Duration::from_seconds(5);
-/// A client that closes its connection sooner hasn't run into a timeout, but has abandoned its requests.
-const MIN_WAIT: Duration = Duration::from_milliseconds(500);
+/// One request is enough if it has waited this long.
+const LONG_WAIT: Duration = Duration::from_nanoseconds(MAX_DUE);
 /// No working broker refuses a smaller request for its size: that is the default of `batch.size` in Java.
 const SMALL_REQUEST: u64 = 16 * 1024;
 
@@ -36,12 +33,14 @@ figures! {
         skipped: Option<u64>,
         retransmitted: Option<u64>,
         still_waiting: Option<u64>,
+        waiting_now: Option<u64>,
         /// That reason, if it is the same for all.
         all_closed_by_broker: bool,
         all_closed_by_client: bool,
         all_abandoned: bool,
         all_skipped: bool,
         all_still_waiting: bool,
+        all_waiting_now: bool,
         were_arriving: bool,
     }
 }
@@ -57,9 +56,11 @@ enum Reason {
     /// The capture ended while TCP repeated the request. The client may have given up before.
     Retransmitted,
     EndOfCapture,
+    /// The traffic is live, and the wait goes on.
+    None,
 }
 
-/// The wait for the overdue responses on one connection.
+/// The wait for the last responses on one connection.
 struct Wait {
     reason: Reason,
     end: Time,
@@ -68,10 +69,13 @@ struct Wait {
 
 /// The unanswered requests of one client.
 #[derive(Default)]
-struct Unanswered {
+struct OfClient {
     requests: Requests,
     /// The number of requests for each reason.
     reasons: BTreeMap<Reason, u64>,
+    /// How many of them healthy clients and brokers don't leave behind, and how many of those the broker has cut off.
+    notable: u64,
+    notable_cut_off: u64,
     longest_wait: Duration,
     /// The latest of the waits.
     watched: Option<Watched>,
@@ -87,7 +91,7 @@ struct Closings {
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let last_stops = last_stops(cx);
-    let mut clients = Ordered::<Instance, Unanswered>::default();
+    let mut clients = Ordered::<Instance, OfClient>::default();
     for (connection, trouble) in troubled_connections(cx) {
         let unanswered = clients.entry(connection.instance()).or_default();
         unanswered.add_skipped(cx, connection, trouble);
@@ -95,7 +99,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let has_missed_end = connection.closed.is_none()
             && last_stops.get(&connection.broker).is_some_and(|stop| *stop > connection.last);
         if !has_missed_end {
-            unanswered.add_overdue(cx, connection, trouble);
+            unanswered.add_last_wait(cx, connection, trouble.last_wait());
         }
     }
 
@@ -104,7 +108,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         cx.connectivity.outages.iter().filter(|outage| outage.is_abrupt()).map(|outage| outage.broker).collect();
     for (client, unanswered) in clients {
         let Some(watched) = unanswered.watched else { continue };
-        if unanswered.requests.tally.count >= min_count || unanswered.has_long_wait() {
+        if unanswered.notable >= min_count || unanswered.has_long_wait() {
             let case = report(cx, cases, client, &unanswered, watched);
             if unanswered.may_be_due_to_restarts(min_count, &crashed) {
                 case.severity(Severity::Note);
@@ -134,35 +138,38 @@ fn last_stops(cx: &Context<'_>) -> HashMap<SocketAddr, Time> {
 }
 
 impl Wait {
-    fn on(cx: &Context<'_>, connection: &Connection, trouble: &Trouble) -> Option<Self> {
-        let start = trouble.overdue().tally.first()?;
-        let (reason, end) = match connection.closed {
-            None => match cx.connectivity.abandoned(connection) {
-                Some(time) => (Reason::Abandoned, time),
-                None if connection.may_hide_close() => (Reason::Retransmitted, trouble.cut_off()?.end),
-                None => (Reason::EndOfCapture, trouble.cut_off()?.end),
-            },
-            Some((closed, Some(Side::Request))) => (Reason::ClosedByClient, closed),
-            // Requests that cross the broker's FIN were never processed. But one that was still being sent may be the reason for
-            // it, although its last bytes came later.
-            Some((closed, Some(Side::Response))) if closed >= start || trouble.overdue().unfinished > 0 => {
+    fn on(cx: &Context<'_>, connection: &Connection, wait: &LastWait) -> Option<Self> {
+        let start = wait.unanswered.tally.first()?;
+        let (reason, end) = match wait.end? {
+            (Unanswered::Closed { is_by_client: true, .. }, closed) => (Reason::ClosedByClient, closed),
+            (Unanswered::Closed { .. }, noticed) => {
+                (Reason::ClosedByBroker, connection.closed.map_or(noticed, |(closed, _)| closed).max(start))
+            }
+            _ if let Some((closed, Some(Side::Response))) = connection.closed => {
                 (Reason::ClosedByBroker, closed.max(start))
             }
-            Some(_) => return None,
+            _ if let Some(time) = cx.connectivity.abandoned(connection) => (Reason::Abandoned, time),
+            (Unanswered::EndOfCapture(_), end) if connection.may_hide_close() => (Reason::Retransmitted, end),
+            (Unanswered::EndOfCapture(_), end) => (Reason::EndOfCapture, end),
+            (_, now) => (Reason::None, now),
         };
-        Some(Self { reason, end, watched: cx.coverage.sent_by(Side::Response, connection, (start, end))? })
+        let watched = cx.coverage.sent_by(Side::Response, connection, (start, end))?;
+        let is_proven = watched.end() >= end || watched.duration() >= LONG_WAIT;
+        is_proven.then_some(Self { reason, end, watched })
     }
 
-    /// How long the wait must have lasted to count.
-    fn minimum(&self, cx: &Context<'_>, client: Instance, trouble: &Trouble) -> Duration {
-        let usual = trouble.cut_off().map_or(MIN_WAIT, |cut_off| cut_off.max_wait + LONG_WAIT);
+    /// Whether it is more than the ordinary end of a connection.
+    fn is_notable(&self, cx: &Context<'_>, connection: &Connection, due: &Requests) -> bool {
+        let Some(start) = due.tally.first() else { return false };
         match self.reason {
-            Reason::ClosedByBroker => Duration::ZERO,
-            Reason::Abandoned => MIN_WAIT,
-            Reason::ClosedByClient if may_have_abandoned(cx, client, trouble.overdue(), self.end) => {
-                usual.max(LONG_WAIT)
+            // Requests that cross the broker's FIN were never processed. But one that was still being sent may be the reason for
+            // it, although its last bytes came later.
+            Reason::ClosedByBroker => connection.closed.is_none_or(|(closed, _)| closed >= start) || due.unfinished > 0,
+            Reason::ClosedByClient if may_have_abandoned(cx, connection.instance(), due, self.end) => {
+                self.watched.duration() >= LONG_WAIT
             }
-            _ => usual,
+            Reason::ClosedByClient => self.watched.duration() >= Duration::from_nanoseconds(MIN_TIMEOUT),
+            _ => true,
         }
     }
 }
@@ -174,28 +181,32 @@ fn may_have_abandoned(cx: &Context<'_>, client: Instance, requests: &Requests, c
     are_lookups || !goes_on
 }
 
-impl Unanswered {
+impl OfClient {
     fn add_skipped(&mut self, cx: &Context<'_>, connection: &Connection, trouble: &Trouble) {
         // This needs both directions, because missing requests would also make responses seem to be out of turn.
         if let Some(first) = trouble.skipped().tally.first()
             && let Some(watched) = cx.coverage.exchanged(connection, (first, connection.last))
         {
             self.add(trouble.skipped(), Reason::Skipped, watched);
+            self.notable += trouble.skipped().tally.count;
         }
     }
 
-    fn add_overdue(&mut self, cx: &Context<'_>, connection: &Connection, trouble: &Trouble) {
-        let Some(wait) = Wait::on(cx, connection, trouble) else { return };
+    fn add_last_wait(&mut self, cx: &Context<'_>, connection: &Connection, last: &LastWait) {
+        let Some(wait) = Wait::on(cx, connection, last) else { return };
+        self.add(&last.unanswered, wait.reason, wait.watched);
+        if !wait.is_notable(cx, connection, &last.due) {
+            return;
+        }
+        self.notable += last.unanswered.tally.count;
+        self.longest_wait = self.longest_wait.max(wait.watched.duration());
         if wait.reason == Reason::ClosedByBroker {
+            self.notable_cut_off += last.unanswered.tally.count;
             let closings = self.closings.entry(connection.broker).or_default();
             if closings.last.is_none_or(|last| last < connection.opened()) {
                 closings.count += 1;
             }
             closings.last = Some(wait.end);
-        }
-        if wait.watched.duration() >= wait.minimum(cx, connection.instance(), trouble) {
-            self.add(trouble.overdue(), wait.reason, wait.watched);
-            self.longest_wait = self.longest_wait.max(wait.watched.duration());
         }
     }
 
@@ -228,7 +239,7 @@ impl Unanswered {
     /// Any orderly restart of a broker cuts off the requests that are under way, and clients send them again.
     fn may_be_due_to_restarts(&self, min_count: u64, crashed: &HashSet<SocketAddr>) -> bool {
         !self.has_long_wait()
-            && self.not_closed_by_broker() < min_count
+            && self.notable - self.notable_cut_off < min_count
             && self.closings.iter().all(|(broker, closings)| closings.count < min_count && !crashed.contains(broker))
     }
 }
@@ -237,7 +248,7 @@ fn report<'c>(
     cx: &Context<'_>,
     cases: &'c mut Cases,
     client: Instance,
-    unanswered: &Unanswered,
+    unanswered: &OfClient,
     watched: Watched,
 ) -> &'c mut Case {
     let requests = &unanswered.requests;
@@ -259,6 +270,8 @@ fn report<'c>(
         skipped: unanswered.count(Reason::Skipped),
         retransmitted: unanswered.count(Reason::Retransmitted),
         still_waiting: unanswered.count(Reason::EndOfCapture),
+        waiting_now: unanswered.count(Reason::None),
+        all_waiting_now: unanswered.all_have(Reason::None),
         all_closed_by_broker: unanswered.all_have(Reason::ClosedByBroker),
         all_closed_by_client: unanswered.all_have(Reason::ClosedByClient),
         all_abandoned: unanswered.all_have(Reason::Abandoned),

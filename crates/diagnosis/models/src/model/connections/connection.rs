@@ -8,7 +8,6 @@ use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes::{SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM};
-use kafkascope_query::exchange::Exchange;
 use kafkascope_query::names::is_usual_port;
 use kafkascope_traffic::capture::Generator;
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, TLS};
@@ -82,8 +81,6 @@ pub struct Connection {
     pub(crate) last_correlation: Option<i32>,
     /// The time of the last response, or of a later request that needs no response.
     pub(crate) answered: Option<Time>,
-    /// The end of the throttle time in the last response that had one.
-    muted_until: Option<Time>,
     /// When the client first sent a batch on another connection for which it had got no response on this one.
     pub(crate) resent_elsewhere: Option<Time>,
     /// A message of the connection matches the filter.
@@ -264,8 +261,8 @@ impl Connection {
     }
 
     /// The requests whose responses were due when the connection or the capture ended. The tally may be empty.
-    pub fn overdue_requests(&self) -> Option<&Tally> {
-        Some(&self.trouble()?.overdue().tally)
+    pub fn due_requests(&self) -> Option<&Tally> {
+        Some(&self.trouble()?.last_wait().due.tally)
     }
 
     /// The first request that certainly got no response.
@@ -362,7 +359,6 @@ impl Connection {
             usage: Usage::default(),
             last_correlation: None,
             answered: None,
-            muted_until: None,
             resent_elsewhere: None,
             is_selected: false,
             progress: Progress::None,
@@ -480,9 +476,6 @@ impl Connection {
     fn add_response(&mut self, response: &Observation<'_>) {
         self.last_response = Some(response.time);
         self.answered = Some(response.time);
-        if let Some(throttle_time) = response.top().int(Field::Throttle) {
-            self.muted_until = Some(response.time + Duration::from_milliseconds(throttle_time));
-        }
         self.progress = self.progress.max(Progress::of(response.key));
         match response.key {
             Some(ApiKey::METADATA) if !response.has(Field::Error) => self.metadata_responses += 1,
@@ -499,8 +492,8 @@ impl Connection {
         }
     }
 
-    pub(super) fn add_trouble(&mut self, exchange: &Exchange<Observation<'_>>) {
-        self.trouble.get_or_insert_default().add(exchange, self.muted_until);
+    pub(super) fn trouble_mut(&mut self) -> &mut Trouble {
+        self.trouble.get_or_insert_default()
     }
 
     pub(super) fn add_event(&mut self, event: &ConnectionEvent) {

@@ -7,13 +7,11 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::ILLEGAL_SASL_STATE;
 use kafkascope_query::exchange::{Exchange, Outcome};
-use kafkascope_traffic::conversation::Unanswered;
+use kafkascope_traffic::conversation::{Standing, Unanswered};
 
 use crate::model::Tally;
 use crate::observation::{Fact, Field, Observation, Reference, Symbol};
 
-/// A margin for the response to a long poll to arrive after the request's `MaxWaitMs`.
-const LONG_POLL_MARGIN: Duration = Duration::SECOND;
 /// Faster transfers aren't kept, so that healthy connections need no [`Trouble`].
 const MIN_SLOW_TRANSFER: Duration = Duration::SECOND;
 
@@ -21,10 +19,7 @@ const MIN_SLOW_TRANSFER: Duration = Duration::SECOND;
 pub struct Trouble {
     first_lost: Option<LostRequest>,
     skipped: Requests,
-    overdue: Requests,
-    cut_off: Option<CutOffWait>,
-    /// The broker is rightly holding back a response. It answers in order, so later responses aren't due either.
-    is_held: bool,
+    last_wait: LastWait,
     refused_login: Option<RefusedLogin>,
     slowest_transfer: Option<SlowTransfer>,
 }
@@ -38,12 +33,15 @@ pub struct LostRequest {
     pub is_removed: bool,
 }
 
-/// The wait for an overdue response that the end of the capture has cut off.
-#[derive(Debug, Clone, Copy)]
-pub struct CutOffWait {
-    pub end: Time,
-    /// For how long the request had allowed the broker to wait, or a quota had demanded that.
-    pub max_wait: Duration,
+/// The requests that had no response when their connection or the capture ended. On live traffic, they may still wait.
+#[derive(Debug, Default)]
+pub struct LastWait {
+    /// Those that the broker had no reason to hold back.
+    pub due: Requests,
+    /// Those that [count as unanswered](Exchange::is_unanswered).
+    pub unanswered: Requests,
+    /// Why the first of these has no response, and when its wait ended.
+    pub end: Option<(Unanswered, Time)>,
 }
 
 /// Some requests, and the APIs among them.
@@ -114,14 +112,8 @@ impl Trouble {
         &self.skipped
     }
 
-    /// The requests whose responses were due when the connection or the capture ended.
-    pub fn overdue(&self) -> &Requests {
-        &self.overdue
-    }
-
-    /// The wait of the first overdue request, if the capture ended before the connection did.
-    pub fn cut_off(&self) -> Option<CutOffWait> {
-        self.cut_off
+    pub fn last_wait(&self) -> &LastWait {
+        &self.last_wait
     }
 
     pub fn refused_login(&self) -> Option<&RefusedLogin> {
@@ -142,39 +134,37 @@ impl Trouble {
         login_error(response).is_some() || slow_transfer_time(response).is_some()
     }
 
-    /// Until `muted_until`, a quota keeps the broker from reading requests.
-    pub(super) fn add(&mut self, exchange: &Exchange<Observation<'_>>, muted_until: Option<Time>) {
-        self.add_unanswered(exchange, muted_until);
+    pub(super) fn add(&mut self, exchange: &Exchange<Observation<'_>>) {
+        if let Some(request) = exchange.request().filter(|_| exchange.outcome.is_lost()) {
+            let lost =
+                LostRequest { request: request.reference(), version: request.version, is_removed: request.is_removed };
+            self.first_lost.get_or_insert(lost);
+        }
+        match (exchange.request(), exchange.outcome) {
+            (Some(request), Outcome::Unanswered(Unanswered::Skipped, _)) => self.skipped.add(request),
+            _ => self.add_to_last_wait(exchange),
+        }
         if let Some(response) = exchange.response() {
             self.add_refused_login(exchange.request(), response);
             self.add_slow_transfer(exchange, response);
         }
     }
 
-    fn add_unanswered(&mut self, exchange: &Exchange<Observation<'_>>, muted_until: Option<Time>) {
-        let Some(request) = exchange.request() else { return };
-        let Outcome::Unanswered(reason, end) = exchange.outcome else { return };
-        if exchange.outcome.is_lost() {
-            let lost =
-                LostRequest { request: request.reference(), version: request.version, is_removed: request.is_removed };
-            self.first_lost.get_or_insert(lost);
+    pub(super) fn add_to_last_wait(&mut self, exchange: &Exchange<Observation<'_>>) {
+        let (Some(request), Outcome::Unanswered(reason, end)) = (exchange.request(), exchange.outcome) else { return };
+        let wait = &mut self.last_wait;
+        if reason.standing() != Some(Standing::Held) {
+            wait.due.add(request);
         }
-        let throttled = muted_until.map_or(Duration::ZERO, |time| (time - request.time).max(Duration::ZERO));
-        // A client that gives up during the throttle time has lost its request all the same.
-        let is_throttled = reason == Unanswered::EndOfCapture
-            && throttled.is_positive()
-            && end - request.time < throttled + LONG_POLL_MARGIN;
-        if reason == Unanswered::Skipped {
-            self.skipped.add(request);
-        } else if is_throttled || may_be_held_until(request, end) {
-            self.is_held = self.overdue.tally.count == 0;
-        } else if !self.is_held {
-            self.overdue.add(request);
-            if reason == Unanswered::EndOfCapture {
-                let max_wait = throttled + max_wait(request).unwrap_or_default();
-                self.cut_off.get_or_insert(CutOffWait { end, max_wait });
-            }
+        if exchange.is_unanswered() {
+            wait.unanswered.add(request);
+            wait.end.get_or_insert((reason, end));
         }
+    }
+
+    /// Forgets the requests of live traffic that were added while they waited.
+    pub(super) fn forget_last_wait(&mut self) {
+        self.last_wait = LastWait::default();
     }
 
     fn add_refused_login(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>) {
@@ -203,16 +193,6 @@ impl Trouble {
             self.slowest_transfer = Some(transfer);
         }
     }
-}
-
-fn max_wait(request: &Observation<'_>) -> Option<Duration> {
-    request.top().get(Field::MaxWait).map(|fact| Duration::from_nanoseconds(fact.nanoseconds()))
-}
-
-/// Brokers hold back JoinGroup and SyncGroup responses for the other members, and Fetch responses for records.
-fn may_be_held_until(request: &Observation<'_>, time: Time) -> bool {
-    matches!(request.key, Some(ApiKey::JOIN_GROUP | ApiKey::SYNC_GROUP))
-        || max_wait(request).is_some_and(|max_wait| time - request.time < max_wait + LONG_POLL_MARGIN)
 }
 
 fn login_error<'o, 'p>(response: &'o Observation<'p>) -> Option<&'o Fact<'p>> {

@@ -160,7 +160,7 @@ impl Coverage {
             return Recorded { start, end: last };
         }
         let ends = [
-            self.last_packet.max(self.last_message),
+            self.end.max(self.last_packet).max(self.last_message),
             transport.and_then(|transport| self.spans.early_end(transport.client.address, transport.server.address)),
             // The connection may have ended in a blackout. If it goes on, its sequence numbers show what was missed.
             self.blackouts.first_after(last),

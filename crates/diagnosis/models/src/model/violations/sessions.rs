@@ -107,7 +107,7 @@ impl Sessions {
                 }
             }
             (None, Outcome::Unanswered(Unanswered::Skipped, _)) => session.order.skipped(request, violations),
-            (None, Outcome::Unanswered(Unanswered::Closed, _)) => session.order.cut_off(request),
+            (None, Outcome::Unanswered(Unanswered::Closed { .. }, _)) => session.order.cut_off(request),
             _ => {}
         }
     }

@@ -108,7 +108,7 @@ fn add_close(draft: &mut Draft<'_>, connection: &Connection, subject: Subject, s
         let _ = write!(text, " after {idle} idle");
     }
     // Later requests don't count: a client may only notice the end of a connection when it sends the next one.
-    let overdue = connection.overdue_requests().filter(|requests| requests.first() <= Some(close.time));
+    let overdue = connection.due_requests().filter(|requests| requests.first() <= Some(close.time));
     let unanswered = overdue.map_or(0, |requests| requests.count);
     if unanswered > 0 {
         let _ = write!(text, " with {} unanswered", units::amount(unanswered, "request"));

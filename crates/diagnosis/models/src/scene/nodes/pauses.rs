@@ -137,7 +137,7 @@ impl Pause<'_> {
     }
 
     fn has_overdue_request(&self) -> bool {
-        let mut sent = self.waiting.iter().filter_map(|(connection, _)| connection.overdue_requests()?.first());
+        let mut sent = self.waiting.iter().filter_map(|(connection, _)| connection.due_requests()?.first());
         sent.any(|time| time < self.end)
     }
 }

@@ -193,8 +193,10 @@ fn fate(exchange: &Exchange<Said>) -> Fate {
         exchange::Outcome::NotRequested => Fate::NotRequested,
         exchange::Outcome::Unanswered(Unanswered::NotCaptured, _) => Fate::NotCaptured,
         exchange::Outcome::Unanswered(Unanswered::Skipped, _) => Fate::Skipped,
-        exchange::Outcome::Unanswered(Unanswered::Closed, _) => Fate::Closed,
-        exchange::Outcome::Unanswered(Unanswered::EndOfCapture, _) if exchange.is_unanswered() => Fate::Overdue,
-        exchange::Outcome::Unanswered(Unanswered::EndOfCapture, _) | exchange::Outcome::Pending => Fate::Cut,
+        exchange::Outcome::Unanswered(Unanswered::Closed { .. }, _) => Fate::Closed,
+        exchange::Outcome::Unanswered(Unanswered::EndOfCapture(_) | Unanswered::Waiting(_), _) => {
+            if exchange.is_unanswered() { Fate::Overdue } else { Fate::Cut }
+        }
+        exchange::Outcome::Pending => Fate::Cut,
     }
 }

@@ -6,7 +6,7 @@ use std::ops::Range;
 use foldhash::HashSet;
 use kafkascope_index::MessageIndex;
 use kafkascope_index::packets::{PacketCursor, PacketEntry, PacketSelection, StreamSet};
-use kafkascope_query::filter::Filter;
+use kafkascope_query::filter::{Field, Filter};
 use kafkascope_traffic::capture::{Notice, NoticeKind};
 use kafkascope_traffic::stream::ConnectionId;
 
@@ -69,6 +69,11 @@ impl<'a> Chosen<'a> {
     /// Whether it has all traffic that concerns Kafka.
     pub(super) fn is_all(&self) -> bool {
         self.host_names.is_some() && matches!(self.selection, PacketSelection::All)
+    }
+
+    /// Whether its connections may be cut to a range of time.
+    pub(super) fn has_period(&self) -> bool {
+        matches!(self.selection, PacketSelection::Filter { filter, .. } if !filter.conditions_on(&Field::Time).is_empty())
     }
 
     /// The chosen packets among some numbers. `foreign` counts the others if nothing narrows the choice.

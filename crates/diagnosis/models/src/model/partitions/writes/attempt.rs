@@ -120,7 +120,7 @@ impl BatchOutcome {
             Fate::Acknowledged
         } else if !request.expects_response() {
             Fate::Unrequested
-        } else if exchange.is_unanswered() || is_overdue(exchange.outcome, request) {
+        } else if exchange.is_given_up() || has_timed_out(exchange.outcome, request) {
             Fate::Unanswered
         } else {
             Fate::Unknown
@@ -130,9 +130,9 @@ impl BatchOutcome {
 }
 
 /// Whether the request was still unanswered when the capture ended, after at least the default of `request.timeout.ms`.
-fn is_overdue(outcome: Outcome, request: &Observation<'_>) -> bool {
+fn has_timed_out(outcome: Outcome, request: &Observation<'_>) -> bool {
     match outcome {
-        Outcome::Unanswered(Unanswered::EndOfCapture, end) => end - request.time >= DEFAULT_REQUEST_TIMEOUT,
+        Outcome::Unanswered(Unanswered::EndOfCapture(_), end) => end - request.time >= DEFAULT_REQUEST_TIMEOUT,
         _ => false,
     }
 }

@@ -81,7 +81,7 @@ impl Scene<'_> {
 
 /// The first overdue request on the connections that have had no response since the client's last Produce or Fetch.
 fn unanswered_request(client: &Profile<'_>, work: &Calls) -> Option<u64> {
-    let overdue = client.connections.iter().filter_map(|connection| connection.overdue_requests());
+    let overdue = client.connections.iter().filter_map(|connection| connection.due_requests());
     let recent = overdue.filter(|requests| requests.last() >= Some(work.last.time));
     recent.flat_map(|requests| requests.citations.iter()).map(|citation| citation.message).min()
 }

@@ -1,4 +1,4 @@
-//! The process that sends or receives the packets of each direction of a connection.
+//! The process that another tool has stamped on the packets of each direction of a connection.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, PoisonError, RwLock};
@@ -12,7 +12,7 @@ const MAX_ENTRIES: usize = 1 << 18;
 
 /// The processes of the packets that were read so far.
 #[derive(Debug, Default)]
-pub(crate) struct Processes(RwLock<Tables>);
+pub(crate) struct Stamps(RwLock<Tables>);
 
 #[derive(Debug, Default)]
 struct Tables {
@@ -30,7 +30,7 @@ struct Entry {
     process: Option<Arc<Process>>,
 }
 
-impl Processes {
+impl Stamps {
     /// The process of a direction, as the packets up to a number have it.
     pub(crate) fn of(&self, source: SocketAddr, destination: SocketAddr, packet: u64) -> Option<Arc<Process>> {
         let tables = self.0.read().unwrap_or_else(PoisonError::into_inner);

@@ -1,4 +1,4 @@
-//! Turns the pcap that tcpdump writes into pcapng, which has room for the names of topics and the hellos of TLS.
+//! Turns the pcap that tcpdump writes into pcapng, which has room for topics, processes, the clock and the hellos of TLS.
 
 use std::io;
 
@@ -56,7 +56,7 @@ impl Conversion {
         &self.converted
     }
 
-    fn passes_unchanged(&self) -> bool {
+    pub(super) fn passes_unchanged(&self) -> bool {
         !self.has_converted && matches!(self.format, Format::PcapNg(_) | Format::Other)
     }
 

@@ -3,7 +3,7 @@
 use kafkascope_base::time::Time;
 use kafkascope_traffic::capture::ByteOrder;
 
-use crate::blocks::{Format, Kind};
+use super::{Format, Kind};
 
 /// More interfaces than any capture has, so that they can't fill the memory.
 const INTERFACE_LIMIT: usize = 65_536;
@@ -12,7 +12,7 @@ const NANOSECONDS: Scale = Scale { ticks_per_second: 1_000_000_000, offset_secon
 
 /// How each interface of the current section counts time. A pcap file has one.
 #[derive(Debug, Default)]
-pub(super) struct PacketTimes(Vec<Scale>);
+pub(crate) struct PacketTimes(Vec<Scale>);
 
 #[derive(Debug, Clone, Copy)]
 struct Scale {
@@ -22,7 +22,7 @@ struct Scale {
 
 impl PacketTimes {
     /// Takes note of file headers and interface descriptions.
-    pub(super) fn learn(&mut self, format: Format, kind: Kind, block: &[u8]) {
+    pub(crate) fn learn(&mut self, format: Format, kind: Kind, block: &[u8]) {
         const NANOSECOND_MAGIC: u32 = 0xa1b2_3c4d;
         match (format, kind) {
             (Format::Pcap(order), Kind::Section) => {
@@ -37,7 +37,7 @@ impl PacketTimes {
     }
 
     /// The time of a packet. Simple packet blocks have none.
-    pub(super) fn of(&self, format: Format, block: &[u8]) -> Option<Time> {
+    pub(crate) fn of(&self, format: Format, block: &[u8]) -> Option<Time> {
         const OBSOLETE_PACKET: u32 = 2;
         const ENHANCED_PACKET: u32 = 6;
         match format {
