@@ -4,7 +4,10 @@
 //! Tests are skipped without the privileges for capturing.
 
 mod commands;
+pub(crate) mod hangs;
 mod law_of_streams;
+#[cfg(target_os = "linux")]
+pub(crate) mod processes;
 mod saved_names;
 mod start;
 
@@ -132,6 +135,17 @@ impl Running {
 
     /// The same without an interface in front of the arguments.
     pub(crate) fn start_at(command: &mut Command, arguments: &[&str], recorded: &Path) -> Self {
+        let mut running = Self::spawn(command, arguments, recorded);
+        let start = Instant::now();
+        while !recorded.exists() {
+            assert!(running.child.try_wait().unwrap().is_none(), "the program ended");
+            assert!(start.elapsed() < TIMEOUT, "timeout: no capture");
+            thread::sleep(Duration::from_millis(5));
+        }
+        running
+    }
+
+    fn spawn(command: &mut Command, arguments: &[&str], recorded: &Path) -> Self {
         command.process_group(0).arg("live").args(arguments).arg("-w").arg(recorded);
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let printed = BufReader::new(child.stdout.take().unwrap());
@@ -142,17 +156,10 @@ impl Running {
                 let _ = sender.send(line.unwrap());
             }
         });
-        let mut running = Self { child, lines };
-        let start = Instant::now();
-        while !recorded.exists() {
-            assert!(running.child.try_wait().unwrap().is_none(), "the program ended");
-            assert!(start.elapsed() < TIMEOUT, "timeout: no capture");
-            thread::sleep(Duration::from_millis(5));
-        }
-        running
+        Self { child, lines }
     }
 
-    fn line(&self) -> String {
+    pub(crate) fn line(&self) -> String {
         self.lines.recv_timeout(TIMEOUT).expect("another line")
     }
 

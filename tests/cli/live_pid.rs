@@ -13,6 +13,8 @@ use std::thread;
 use kafkascope_live::EXIT_NAMESPACE;
 use tempfile::TempDir;
 
+use crate::live::hangs::{Talk, broker};
+use crate::live::processes::{assert_all_are_ours, processes, talk_until_found};
 use crate::live::{Running, Turn, can_capture, installed, reference, replay, script, wait_until};
 use crate::stderr_of_usage_error;
 
@@ -59,13 +61,18 @@ impl Container {
 
     /// Replays a connection in the namespace.
     fn replay(&self, turns: &[Turn]) {
+        self.within(|| replay(turns, &TcpListener::bind("127.0.0.1:0").unwrap()));
+    }
+
+    fn within<T: Send>(&self, work: impl FnOnce() -> T + Send) -> T {
         let namespace = File::open(format!("/proc/{}/ns/net", self.pid())).unwrap();
         thread::scope(|scope| {
-            scope.spawn(|| {
+            let entered = scope.spawn(|| {
                 rustix::thread::move_into_link_name_space(namespace.as_fd(), None).unwrap();
-                replay(turns, &TcpListener::bind("127.0.0.1:0").unwrap());
+                work()
             });
-        });
+            entered.join().unwrap()
+        })
     }
 }
 
@@ -194,4 +201,33 @@ fn explains_unsuitable_processes() {
     zombie.wait().unwrap();
     let shared = stderr_of_usage_error(&["live", "--pid", &std::process::id().to_string(), "no-such-0", "--list"]);
     assert!(shared.contains("has no network namespace of its own"), "{shared}");
+}
+
+#[test]
+fn clients_in_the_namespace_have_their_process() {
+    let Some(container) = Container::of_root() else { return };
+    let folder = tempfile::tempdir().unwrap();
+    let (arguments, recorded) = (["--pid", &container.pid(), "--export", "--fields", "pid"], folder.path().join("a"));
+    let running = Running::start_at(&mut Command::new(KAFKASCOPE), &arguments, &recorded);
+    talk_until_found(&mut container.within(|| Talk::to(&broker().0)), &running);
+    running.end();
+    assert_all_are_ours(&recorded);
+}
+
+/// The user can't enter the namespace without its user namespace, so the sockets come from `/proc`.
+#[test]
+fn the_process_of_another_user_stays_empty_with_one_note() {
+    let Some(container) = Container::rootless(0) else { return };
+    let folder = folder_with(&[KAFKASCOPE, CAPTURE]);
+    let mut command = Command::new(folder.path().join("kafkascope"));
+    command.uid(USER).gid(USER).env_clear();
+    let (arguments, recorded) = (["--pid", &container.pid(), "--export", "--fields", "pid"], folder.path().join("a"));
+    let running = Running::start_at(&mut command, &arguments, &recorded);
+    let mut talk = container.within(|| Talk::to(&broker().0));
+    wait_until("the lookup", || fs::read(&recorded).unwrap().windows(7).any(|bytes| bytes == b" hidden"));
+    talk.exchange(1);
+    let (output, lines) = running.end();
+    assert_eq!((output.status.code(), lines.len()), (Some(0), 2));
+    assert_eq!(String::from_utf8_lossy(&output.stderr).matches("for lack of permission").count(), 1);
+    assert_eq!(Vec::from_iter(processes(&recorded)), [","]);
 }

@@ -149,6 +149,7 @@ mod topics;
 mod tour;
 #[cfg(unix)]
 mod tui;
+mod unanswered;
 mod url_passwords;
 mod value_contents;
 mod values;

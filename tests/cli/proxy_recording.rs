@@ -322,3 +322,29 @@ fn refuses_invalid_and_unsafe_arguments() {
     }
     assert_eq!(fs::read_to_string(config).unwrap(), "client.id=shop\n");
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_recording_has_the_process_of_a_client_and_the_time_that_it_waited() {
+    use kafkascope_testing::calls::Call;
+
+    let (folder, frozen) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let address = frozen.local_addr().unwrap().to_string();
+    // The proxy's own first connection finds no broker.
+    let refusing = thread::spawn(move || {
+        drop(frozen.accept());
+        frozen
+    });
+    let mut proxy = Proxy::start(&address, folder.path(), &["--exchanges", "-w", "saved.pcapng"]);
+    let _frozen = refusing.join().unwrap();
+    let mut client = proxy.client();
+    client.0.write_all(&Call::PLAIN.request(7)).unwrap();
+    let mut lines = BufReader::new(proxy.child.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let row = lines.find(|line| line.contains("Metadata")).unwrap();
+    assert!(row.contains("no answer yet after "), "{row}");
+    kill(Pid::from_raw(proxy.child.id().cast_signed()), Signal::SIGINT).unwrap();
+    proxy.wait(0);
+    let saved = folder.path().join("saved.pcapng");
+    assert_eq!(crate::unanswered::unanswered(saved.to_str().unwrap()), [7]);
+    crate::live::processes::assert_all_are_ours(&saved);
+}
