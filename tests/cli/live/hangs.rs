@@ -90,3 +90,28 @@ fn waiting_requests_are_reported_once_and_a_recording_has_the_same() {
     assert_eq!(exchanges.end().1, Vec::<String>::new());
     assert_eq!(unanswered(listed.to_str().unwrap()), [0_i64; 0]);
 }
+
+#[test]
+fn a_full_window_is_an_effect_of_the_silence() {
+    if !can_capture() {
+        return;
+    }
+    let ((listener, filter), folder) = (broker(), tempfile::tempdir().unwrap());
+    let check = Running::start(&[&filter, "--check"], &folder.path().join("checked"));
+    let [mut busy, mut quiet] = [(); 2].map(|()| Talk::to(&listener));
+    busy.exchange(1);
+    quiet.exchange(1);
+    quiet.ask(Call::PLAIN, 2);
+    let requests: Vec<u8> = (2..500_000).flat_map(|correlation| Call::PLAIN.request(correlation)).collect();
+    busy.client.set_nonblocking(true).unwrap();
+    assert_eq!(busy.client.write_all(&requests).unwrap_err().kind(), std::io::ErrorKind::WouldBlock);
+
+    let mut report = String::new();
+    while !report.contains("[stalled-receiver]") {
+        report += &(check.line() + " ");
+    }
+    let report = crate::words(&(report + &check.end().1.join(" ")));
+    assert!(report.contains("got no response"), "{report}");
+    assert!(!report.contains("warning: the receive buffer"), "{report}");
+    assert!(!report.contains("as a result of stalled-receiver"), "{report}");
+}

@@ -148,7 +148,9 @@ impl<'c> Search<'c> {
                 .take(MAX_CAUSES)
                 .filter(|&&position| !replacements.is_replaced(position) && may_be(cluster(position), cluster(effect)))
                 .filter(|&&position| settled.chain(position).all(|cause| cause != effect))
-                .filter_map(|&position| Some((position, self.cases.get(position)?)));
+                .filter_map(|&position| Some((position, self.cases.get(position)?)))
+                // What follows from a broker's silence doesn't explain that silence on its other connections.
+                .filter(|(position, cause)| settled.get(*position).is_none() || !may_follow_silence(cause, case));
             if let Some(position) = explain(case, possible.link, candidates) {
                 let is_mere_symptom = case.info.is_symptom && case.severity == Severity::Note;
                 return Some(Cause { position, replaces: possible.replaces || is_mere_symptom });
@@ -156,6 +158,10 @@ impl<'c> Search<'c> {
         }
         None
     }
+}
+
+fn may_follow_silence(case: &Case, silence: &Case) -> bool {
+    case.info.causes.iter().any(|possible| possible.link == Link::Silent && possible.name == silence.info.name)
 }
 
 fn keys(case: &Case, link: Link) -> Vec<Key> {

@@ -21,7 +21,7 @@ fn responses(connection: &mut TestConnection<'_>, correlations: impl IntoIterato
 #[test]
 fn pending_requests_are_reported_at_the_end() {
     let catalog = Catalog::builtin();
-    let closed = Unanswered::Closed { is_by_client: false, standing: Standing::Due };
+    let closed = Unanswered::Closed { is_by_client: false, standing: Standing::Overdue };
     for (how, reason) in [
         (Close::Finished, closed),
         (Close::Reset, closed),

@@ -5,6 +5,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use kafkascope_models::model::with_transports;
+use kafkascope_traffic::conversation::MAX_DUE;
 use kafkascope_traffic::stream::Sent;
 
 use crate::prelude::*;
@@ -42,11 +43,12 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             for (receiver, peer) in
                 [(Receiver::Broker(broker), &transport.server), (Receiver::Client(host), &transport.client)]
             {
-                if peer
-                    .sent
-                    .longest_zero_window
-                    .is_some_and(|(_, closed)| Duration::from_nanoseconds(closed) >= threshold)
-                {
+                let Some((start, closed)) = peer.sent.longest_zero_window else { continue };
+                // On live traffic, it must not be reported before the broker's silence, whose effect it may turn out to be.
+                let is_too_early = matches!(receiver, Receiver::Broker(_))
+                    && !transport.is_final
+                    && cx.coverage.packets(connection).end() < start.time.after(MAX_DUE);
+                if Duration::from_nanoseconds(closed) >= threshold && !is_too_early {
                     receivers.entry(receiver).or_default().add(connection, &peer.sent);
                 }
             }
