@@ -6,7 +6,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::exchange::{self, Exchange, Half};
 use kafkascope_query::summary::outline::{Outline, Sense, Term, hash_of};
-use kafkascope_traffic::conversation::{AnsweredRequest, Unanswered};
+use kafkascope_traffic::conversation::{AnsweredRequest, Standing, Unanswered};
 use kafkascope_traffic::stream::ConnectionId;
 
 use super::Occurrence;
@@ -193,6 +193,7 @@ fn fate(exchange: &Exchange<Said>) -> Fate {
         exchange::Outcome::NotRequested => Fate::NotRequested,
         exchange::Outcome::Unanswered(Unanswered::NotCaptured, _) => Fate::NotCaptured,
         exchange::Outcome::Unanswered(Unanswered::Skipped, _) => Fate::Skipped,
+        exchange::Outcome::Unanswered(reason, _) if reason.standing() == Some(Standing::CutOff) => Fate::Closed,
         exchange::Outcome::Unanswered(Unanswered::Closed { .. }, _) => Fate::Closed,
         exchange::Outcome::Unanswered(Unanswered::EndOfCapture(_) | Unanswered::Waiting(_), _) => {
             if exchange.is_unanswered() { Fate::Overdue } else { Fate::Cut }
