@@ -186,6 +186,8 @@ fn explain<'c>(case: &Case, link: Link, candidates: impl Iterator<Item = (usize,
     let candidates = candidates.filter(|(_, cause)| precedes(cause, case) && can_harm(cause, case));
     let mut candidates = candidates.filter(|(_, cause)| match link {
         Link::Member => cause.severity == Severity::Error,
+        // A broker that was only slow to answer isn't silent.
+        Link::Silent => cause.info.claims_absence(&cause.variant),
         _ => may_be(cause.subject.topic, case.subject.topic) && may_be(cause.subject.group, case.subject.group),
     });
     if matches!(link, Link::Topic | Link::Member | Link::Awaited) {

@@ -86,7 +86,7 @@ pub(crate) enum Link {
     Member,
     /// The broker that its own has waited for.
     Awaited,
-    /// The broker that it is about. This link wins if the pages also allow the opposite order.
+    /// The broker that it is about, if the cause claims an absence. This link wins if the pages also allow the opposite order.
     Silent,
 }
 
