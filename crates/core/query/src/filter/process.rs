@@ -14,7 +14,7 @@ impl Filter {
         !self.conditions_on_processes().is_empty()
     }
 
-    /// Those that a process meets.
+    /// The conditions of the filter that a process meets.
     pub fn conditions_met_by_process(&self, Process { pid, name, .. }: &Process) -> ConditionSet {
         self.select(|condition: &Condition| match condition.field {
             Field::Pid => pid.is_some_and(|pid| condition.accepts_number(pid.into())),

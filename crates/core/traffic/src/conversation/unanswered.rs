@@ -70,7 +70,7 @@ pub struct OpenRequests {
 }
 
 impl OpenRequests {
-    /// Those that [are unanswered](Unanswered::is_unanswered), oldest first.
+    /// The open requests that [are unanswered](Unanswered::is_unanswered), oldest first.
     pub fn unanswered(&self) -> impl Iterator<Item = (u64, Unanswered, Time)> {
         let all = self.waits.iter().map(|(request, (reason, until))| (*request, *reason, *until));
         all.filter(|(_, reason, _)| reason.is_unanswered())

@@ -36,9 +36,9 @@ pub struct LostRequest {
 /// The requests that had no response when their connection or the capture ended. On live traffic, they may still wait.
 #[derive(Debug, Default)]
 pub struct LastWait {
-    /// Those that the broker had no reason to hold back.
+    /// The requests that the broker had no reason to hold back.
     pub due: Requests,
-    /// Those that [count as unanswered](Exchange::is_unanswered).
+    /// The requests that [count as unanswered](Exchange::is_unanswered).
     pub unanswered: Requests,
     /// Why the first of these has no response, and when its wait ended.
     pub end: Option<(Unanswered, Time)>,
