@@ -210,3 +210,23 @@ fn a_message_set_that_a_logger_has_cut_is_recognized() {
     let (out, err, _) = explain(&[], text);
     assert!(out.starts_with("Records") && out.contains("partial_batch"), "{out}{err}");
 }
+
+#[test]
+fn offsets_need_no_colon() {
+    for gap in ["  ", "\t", ""] {
+        let dump = dump("44-kafkajs-gzip").replace(": ", gap);
+        assert_eq!(messages(dump, &["api", "body"]), export("44-kafkajs-gzip", &["api", "body"]), "{gap:?}");
+    }
+}
+
+#[test]
+fn a_response_belongs_to_the_open_request_that_it_fits() {
+    // Heartbeat v0 and ListGroups v0, both with the correlation id 6, and their responses.
+    let requests = ["00000015000c0000000000060001780001670000000100016d", "0000000b0010000000000006000178"];
+    let responses = [("Heartbeat", "00000006000000060000"), ("ListGroups", "0000000a00000006000000000000")];
+    for order in [[0, 1], [1, 0]] {
+        let frames = requests.into_iter().chain(order.map(|index| responses[index].1));
+        let found = messages(frames.collect::<Vec<_>>().join("\n"), &["api", "faults"]);
+        assert_eq!(found[2..], order.map(|index| json!([responses[index].0, []])));
+    }
+}

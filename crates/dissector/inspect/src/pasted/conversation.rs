@@ -24,8 +24,8 @@ const MAX_BYTES: usize = 64 << 20;
 #[derive(Debug, Default)]
 pub(super) struct Conversation<'p> {
     messages: Vec<(Envelope<'p>, Vec<u8>)>,
-    /// The numbers of requests without a response by their correlation ids, and the id of the latest.
-    open: HashMap<i32, u64>,
+    /// The numbers of requests without a response by their correlation ids and APIs, and the id of the latest.
+    open: HashMap<(i32, ApiKey), u64>,
     latest: Option<i32>,
     bytes: usize,
 }
@@ -44,11 +44,11 @@ impl<'p> Conversation<'p> {
         let (envelope, frame) = framed(Some(key), Some(version), &fit.layout, bytes);
         let MessageKind::Api { correlation: Some(id), .. } = envelope.kind else { return };
         let (index, is_request) = (self.messages.len() as u64 + 1, fit.layout.side == Side::Request);
-        let request = if is_request { None } else { self.open.remove(&id) };
+        let request = if is_request { None } else { self.open.remove(&(id, key)) };
         let latest = self.latest.take();
         let expected_correlation = if !is_request && request.is_none() { latest } else { None };
         if is_request {
-            self.open.insert(id, index);
+            self.open.insert((id, key), index);
             self.latest = Some(id);
         }
         let stated = frame.first_chunk().map_or(0, |size| u32::from_be_bytes(*size));

@@ -12,11 +12,14 @@ use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire;
 use kafkascope_protocol::wire::frame::SIZE_LENGTH;
 
+/// A log of several connections has requests with the same correlation id. This many of them are told apart.
+const MAX_WITH_ONE_ID: usize = 16;
+
 /// The requests without a response.
 #[derive(Debug, Default)]
 pub(super) struct Requests {
-    /// API and version, by correlation id.
-    open: HashMap<i32, (ApiKey, i16)>,
+    /// API and version by correlation id, the latest last.
+    open: HashMap<i32, Vec<(ApiKey, i16)>>,
     /// The correlation id of the latest one.
     latest: Option<i32>,
 }
@@ -75,13 +78,17 @@ impl Requests {
         let is_sized_request =
             frame_length(frame) == Some(frame.len()) && request(catalog, frame, SIZE_LENGTH, true).is_some();
         let response_starts: &[usize] = if is_sized_request || cut.is_some() { &[SIZE_LENGTH] } else { starts };
-        let answered = response_starts.iter().find_map(|start| {
-            let id = wire::read(frame.get(*start..)?, wire::int32)?;
-            Some((id, Paired { call: *self.open.get(&id)?, has_size: *start > 0 }))
-        });
         let fits = |Paired { call: (key, version), has_size }: Paired| {
             is_exact(key, &fit_response(catalog, key, version, frame, has_size, 0).layout, frame)
         };
+        // Of the open requests with an id: the latest one that the bytes fit, or else the latest of all.
+        let best_with = |id: i32, has_size: bool| {
+            let candidates = || Some(self.open.get(&id)?.iter().rev().map(move |&call| Paired { call, has_size }));
+            Some((id, candidates()?.find(|paired| fits(*paired)).or(candidates()?.next())?))
+        };
+        let answered = response_starts
+            .iter()
+            .find_map(|start| best_with(wire::read(frame.get(*start..)?, wire::int32)?, *start > 0));
         // A response with a small correlation id can also be a valid Produce request.
         if !answered.is_some_and(|(_, paired)| fits(paired))
             && let Some(head) = starts.iter().find_map(|start| request(catalog, frame, *start, answered.is_some()))
@@ -90,15 +97,17 @@ impl Requests {
             return None;
         }
         // With a wrong correlation id, only the bytes show that it is the response.
-        let latest =
-            self.latest.take().and_then(|id| Some((id, Paired { call: *self.open.get(&id)?, has_size: is_sized })));
+        let latest = self.latest.take().and_then(|id| best_with(id, is_sized));
         let (id, paired) = answered.or(latest.filter(|(_, paired)| is_sized && fits(*paired)))?;
-        self.open.remove(&id);
+        let calls = self.open.get_mut(&id)?;
+        calls.remove(calls.iter().rposition(|call| *call == paired.call)?);
         Some(paired)
     }
 
     fn remember(&mut self, head: &RequestHead<'_>) {
-        self.open.insert(head.correlation, (head.key, head.version));
+        let calls = self.open.entry(head.correlation).or_default();
+        calls.drain(..usize::from(calls.len() >= MAX_WITH_ONE_ID));
+        calls.push((head.key, head.version));
         self.latest = Some(head.correlation);
     }
 }

@@ -35,7 +35,7 @@ pub(super) struct Offset<'a> {
     pub(super) digits: &'a str,
     /// Start in the line.
     pub(super) start: usize,
-    /// Whether a colon or a table border follows, so that this can't be data.
+    /// Whether a colon, a table border or a `0x` that the groups lack shows that this can't be data.
     pub(super) is_delimited: bool,
 }
 
@@ -127,7 +127,13 @@ fn offset(input: &str) -> IResult<&str, (&str, bool)> {
         recognize((space0, alt((tag("│"), tag("|"))))),
     ));
     let (rest, mark) = opt(mark).parse(rest)?;
-    let is_delimited = mark.is_some() && (prefix.is_some() || digits.len() >= 2);
+    // Some firewalls and older versions of tcpdump print `0x0010` without a colon. Words such as `0x0010 0x0020` are data.
+    let is_set_apart = prefix.is_some()
+        && digits.len() >= 4
+        && digits.ends_with('0')
+        && rest.starts_with(is_space)
+        && group(rest.trim_start_matches(is_space)).is_ok_and(|(_, (prefix, _))| prefix.is_none());
+    let is_delimited = is_set_apart || mark.is_some() && (prefix.is_some() || digits.len() >= 2);
     if !is_delimited {
         peek(alt((satisfy(is_space), end))).parse(rest)?;
         if mark.is_some() || prefix.is_some() || digits.len() < 4 {
