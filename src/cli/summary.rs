@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kafkascope_base::units::plural;
+use kafkascope_base::units::{self, plural};
 use kafkascope_formats::capture_notes::{self, Count, counted, unreadable_packets};
 use kafkascope_pipeline::{HIDDEN_PROCESSES, Summary};
 use kafkascope_query::filter::Omissions;
@@ -29,9 +29,12 @@ fn values(summary: &Summary) -> BTreeMap<&'static str, Value> {
         ("clock_skew_ns", json!(summary.packets.overlap.map_or(0, |overlap| overlap.skew))),
         ("complete", json!(!summary.stopped_early && summary.interrupted_pipes == 0)),
         ("connections", json!(summary.messages.connections)),
+        ("contradicted_timestamps", json!(summary.streams.contradicted_timestamps)),
         ("cut_by_close", json!(summary.messages.cut_by_close)),
         ("cut_by_end", json!(summary.messages.cut_by_end)),
+        ("direction_skew_ns", json!(summary.streams.direction_skew)),
         ("guessed", json!(summary.messages.inferred)),
+        ("invalid_timestamps", json!(summary.streams.invalid_timestamps)),
         ("limits_reached", json!(summary.limits)),
         ("messages", json!(summary.messages.messages)),
         ("missed_before_name", json!(summary.missed.messages.max(summary.missed.early.messages))),
@@ -91,16 +94,32 @@ fn all_notes(summary: &Summary, has_keys: bool, faults: Vec<String>) -> Vec<Stri
         notes.extend(capture_notes::packets_without_data(summary));
     }
     notes.extend(connections);
-    notes.extend(capture_notes::busiest_udp_port(summary));
+    notes.extend(capture_notes::possible_hiding_places(summary));
     notes.extend(summary.totals().note_on_cut_off());
     notes.extend(summary.totals().truncated().note());
     notes.extend(capture_notes::cut_packets(summary));
     notes.extend(faults);
     notes.extend(counted(&undecoded(summary)));
     notes.extend(counted(&anomalies(summary)));
+    notes.extend(clock_notes(summary));
     notes.extend(counted(&unreadable_packets(summary)));
     notes.extend(capture_notes::unsupported_link(summary));
     notes
+}
+
+/// Says why durations are unknown.
+fn clock_notes(summary: &Summary) -> Vec<String> {
+    let streams = &summary.streams;
+    let invalid = "packet(s) with an invalid timestamp (nanoseconds in a file for microseconds?)";
+    let mut causes = counted(&[("", streams.invalid_timestamps, invalid)]);
+    if streams.direction_skew > 0 {
+        let skew = units::duration(streams.direction_skew.cast_signed());
+        causes.push(format!("the clocks of the two directions differ by about {skew}"));
+    } else {
+        let contradicted = "packet(s) with a timestamp that TCP contradicts";
+        causes.extend(counted(&[("", streams.contradicted_timestamps, contradicted)]));
+    }
+    causes.into_iter().map(|cause| format!("{cause}, so durations there are unknown")).collect()
 }
 
 /// Says where the times of merged captures come from.

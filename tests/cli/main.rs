@@ -21,6 +21,7 @@ mod binding;
 #[cfg(unix)]
 mod bytes;
 mod check;
+mod clocks;
 mod clusters;
 #[cfg(unix)]
 mod columns;
@@ -104,6 +105,7 @@ mod mistakes;
 mod names;
 mod namesakes;
 mod network;
+mod networks_and_sidecars;
 mod offsets;
 #[cfg(unix)]
 mod options;

@@ -89,6 +89,32 @@ fn names_the_busiest_udp_port_of_a_capture_without_messages() {
 }
 
 #[test]
+fn names_the_ether_type_that_hides_a_direction() {
+    let frame = |(time, ip): &([u8; 8], Vec<u8>), ether_type: [u8; 2]| {
+        let is_from_broker = ip[20..22] == 9092_u16.to_be_bytes();
+        (*time, [&[2; 12][..], if is_from_broker { &ether_type } else { &[8, 0] }, ip].concat())
+    };
+    let packets = ip_packets(&read(&project_path("captures/44-kafkajs-gzip.pcap")));
+    let notes =
+        |ether_type| printed(&["list"], &pcap(1, packets.iter().map(|packet| frame(packet, ether_type))))[1].clone();
+    let hidden = packets.iter().filter(|(_, ip)| ip[20..22] == 9092_u16.to_be_bytes()).count();
+    let named = notes([0x89, 0x09]);
+    assert!(named.contains(&format!("{hidden} packets with unknown EtherType 0x8909")), "{named}");
+    assert!(named.contains("one direction only"), "{named}");
+    // LLDP never carries IP.
+    assert!(!notes([0x88, 0xcc]).contains("EtherType"));
+}
+
+#[test]
+fn notices_packets_that_were_cut_without_saying_so() {
+    let packets = ip_packets(&read(&project_path("captures/44-kafkajs-gzip.pcap")));
+    let long = packets.iter().filter(|(_, ip)| ip.len() > 128).count();
+    let cut = packets.into_iter().map(|(time, ip)| (time, ip[..ip.len().min(128)].to_vec()));
+    let [_, notes] = printed(&["list"], &pcap(101, cut));
+    assert!(notes.contains(&format!("{long} packets cut by the snap length of 128 bytes")), "{notes}");
+}
+
+#[test]
 fn says_that_the_command_stopped_early() {
     let summary = summary(&["list", "--count", "1"]);
     assert_eq!((&summary["complete"], &summary["messages"]), (&json!(false), &json!(1)));

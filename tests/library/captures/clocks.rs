@@ -1,6 +1,6 @@
-//! Clocks that jump, run backwards or are far off: messages don't change, and times are those of the packets.
+//! Clocks that jump, run backwards or are far off: messages don't change, and no latency is negative.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
 use jiff::Timestamp;
@@ -70,7 +70,8 @@ fn microseconds(milliseconds: &Json) -> i128 {
     }
 }
 
-/// Checks times and latencies of messages against their packets. Returns the number of negative latencies.
+/// Checks times and latencies of messages against their packets. Only a message without a latency may have another time.
+/// Returns the number of unknown latencies.
 fn compare_times(name: &str, messages: &[Json], times: &[i128]) -> usize {
     let time_of = |message: &Json| {
         let packets = message.at("packets").elements().iter();
@@ -78,23 +79,32 @@ fn compare_times(name: &str, messages: &[Json], times: &[i128]) -> usize {
     };
     let by_index: BTreeMap<i64, i128> =
         messages.iter().map(|message| (message.at("index").int().unwrap(), time_of(message))).collect();
-    let mut negative = 0;
+    let mut unknown = 0;
+    let timed: BTreeSet<i64> = messages
+        .iter()
+        .filter(|message| *message.at("latencyMs") != Json::Null)
+        .flat_map(|message| [message.at("index").int().unwrap(), message.at("request").int().unwrap()])
+        .collect();
     for message in messages {
         let time = time_of(message);
         let text: Timestamp = message.at("time").text().unwrap().parse().unwrap();
-        assert_eq!(text.as_nanosecond(), time, "{name}");
-        if let Some(request) = message.at("request").int() {
-            let latency = (time - by_index[&request]).min(i64::MAX.into()) / 1000;
-            // Limited by the precision of a JSON number.
-            let found = microseconds(message.at("latencyMs"));
-            assert!((found - latency).abs() <= 1, "{name}: {found}, not {latency}");
-            negative += usize::from(time < by_index[&request]);
-        } else {
-            assert_eq!(*message.at("latencyMs"), Json::Null);
+        let is_timed = timed.contains(&message.at("index").int().unwrap());
+        assert!(text.as_nanosecond() == time || !is_timed && ESTIMATED.contains(&name), "{name}");
+        match message.at("request").int() {
+            Some(request) if is_timed => {
+                let latency = (time - by_index[&request]).min(i64::MAX.into()) / 1000;
+                // Limited by the precision of a JSON number.
+                let found = microseconds(message.at("latencyMs"));
+                assert!(latency >= 0 && (found - latency).abs() <= 1, "{name}: {found}, not {latency}");
+            }
+            request => unknown += usize::from(request.is_some()),
         }
     }
-    negative
+    unknown
 }
+
+/// The clocks in which packets are out of line with their neighbors on both sides.
+const ESTIMATED: [&str; 2] = ["backwards", "alternating"];
 
 #[test]
 fn messages_dont_depend_on_the_clock() {
@@ -109,12 +119,12 @@ fn messages_dont_depend_on_the_clock() {
         let file = capture(start, &retimed);
         let decoded = decode(&catalog, vec![file.clone()], Options::default(), &[]);
         assert!(by_position(&decoded.messages) == base, "{name}");
-        let negative = compare_times(name, &decoded.messages, &times);
+        let unknown = compare_times(name, &decoded.messages, &times);
         let goes_back = times.windows(2).any(|pair| clamped(pair[1]) < clamped(pair[0]));
-        assert!(goes_back || negative == 0, "{name}: {negative}");
-        assert!(name != "backwards" || negative > 20, "{negative}");
+        assert!(goes_back || unknown == 0, "{name}: {unknown}");
+        assert!(name != "backwards" || unknown > 20, "{unknown}");
 
-        // Text output shows the minus sign and the number of early responses.
+        // Text output has no minus sign either, and names the cause.
         let path = folder.path().join("clock.pcapng");
         std::fs::write(&path, file).unwrap();
         let run = |arguments: &[&str]| {
@@ -124,19 +134,9 @@ fn messages_dont_depend_on_the_clock() {
             (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap())
         };
         let (list, notes) = run(&["list"]);
-        let is_negative = |line: &&str| line.split_whitespace().any(|word| word.starts_with('-') && word.len() > 2);
-        let early_responses = match negative {
-            0 => String::new(),
-            1 => "1 response timestamped before the request".to_owned(),
-            more => format!("{more} responses timestamped before the request"),
-        };
-        assert_eq!(notes.contains("timestamped before"), negative > 0, "{name}: {notes}");
-        assert!(notes.contains(&early_responses), "{name}: {notes}");
-        // Latencies below half a microsecond are rounded to zero, without a sign.
-        if name == "backwards" {
-            let shown = list.lines().filter(|line| line.contains(" ← ")).filter(is_negative).count();
-            assert!(shown > 20, "{list}");
-        }
+        let mut latencies = list.lines().filter_map(|line| line.split_once(" ← ")).map(|(_, rest)| rest.split("  "));
+        assert!(latencies.all(|mut cells| cells.all(|cell| !cell.trim_start().starts_with('-'))), "{list}");
+        assert_eq!(notes.contains("timestamp") || notes.contains("clock"), goes_back, "{name}: {notes}");
         for text in [list, run(&["show", "--time-zone", "Asia/Kolkata"]).0, run(&["show", "--time-zone", "-11:30"]).0] {
             // No negative i64 interpreted as u64.
             assert!(!text.contains("1844674"), "{name}: {text}");
@@ -204,9 +204,9 @@ fn merges_captures_with_different_clocks() {
             }
             let mut times: Vec<i128> = merged.concat().iter().map(|(time, _)| *time).collect();
             times.sort_unstable();
-            let negative = compare_times(name, &decoded.messages, &times);
-            assert!(by >= 0 || name.starts_with("20 us") || negative > 20, "{name}: {negative}");
-            assert!(by < 0 || negative == 0, "{name}: {negative}");
+            let unknown = compare_times(name, &decoded.messages, &times);
+            assert!(by.abs() <= 20_000 || unknown > 20, "{name}: {unknown}");
+            assert!(!(0..=20_000).contains(&by) || unknown == 0, "{name}: {unknown}");
         }
     }
 }

@@ -2,8 +2,8 @@
 
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::encapsulation::{
-    Block, COMPRESSIONS, LINKS, TUNNELS, ethernet, fragments, ip_packets, ipv4, modified_pcap, pcap, pcap_of, pcapng,
-    snoop, vlan,
+    Block, COMPRESSIONS, LINKS, TUNNELS, ethernet, fragments, ip_packets, ipv4, length_and_snap, modified_pcap, pcap,
+    pcap_of, pcapng, snoop, vlan,
 };
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{project_path, read};
@@ -124,6 +124,53 @@ fn truncated_ethernet_trailers() {
                 file.extend([&time[..], &lengths[0], &lengths[1], &frame].concat());
             }
             base.assert_same(&catalog, &format!("{kept} bytes"), file);
+        }
+    }
+}
+
+/// Some devices count the padding of a frame in the length of the innermost IP packet.
+#[test]
+fn outer_lengths_keep_padding_out() {
+    let catalog = Catalog::builtin();
+    let base = &Base::all(&catalog)[0];
+    let (_, (_, pppoe)) = LINKS.into_iter().find(|(name, _)| *name == "PPPoE").unwrap();
+    let tunneled = TUNNELS.map(|(name, tunnel)| (name, Box::new(move |ip: &[u8]| ethernet(&tunnel(ip))) as Box<Wrap>));
+    let linked: [(_, Box<Wrap>); 2] = [("PPPoE", Box::new(pppoe)), ("802.3", Box::new(length_and_snap))];
+    // Without a length that fits, nothing shows that the UDP on an arbitrary port is VXLAN.
+    for (name, wrap) in tunneled.into_iter().chain(linked).filter(|(name, _)| *name != "VXLAN on any port") {
+        let padded = |_, ip: &[u8]| {
+            let mut ip = ip.to_vec();
+            let length = (ip.len() as u16 + 6).to_be_bytes();
+            ip[2..4].copy_from_slice(&length);
+            vec![[wrap(&ip), vec![0xee; 6]].concat()]
+        };
+        base.assert_same(&catalog, name, base.rewritten(1, &padded));
+    }
+}
+
+type Wrap = dyn Fn(&[u8]) -> Vec<u8>;
+
+#[test]
+fn joined_files_are_whole() {
+    let catalog = Catalog::builtin();
+    let mut random = fastrand::Rng::with_seed(1);
+    for base in Base::all(&catalog) {
+        for round in 0..40 {
+            let mut cuts: Vec<usize> = (0..4).map(|_| random.usize(..=base.packets.len())).collect();
+            cuts.extend([0, base.packets.len()]);
+            cuts.sort_unstable();
+            let files = cuts.array_windows().map(|&[from, to]| {
+                let packets = &base.packets[from..to];
+                let (_, (link, wrap)) = LINKS[random.usize(..LINKS.len())];
+                let frames: Vec<_> = packets.iter().map(|(time, ip)| (*time, wrap(ip))).collect();
+                match random.u8(..5) {
+                    0 => snoop(packets),
+                    1 => modified_pcap(packets),
+                    2 if !packets.is_empty() => pcapng(packets, Block::Enhanced, random.usize(1..3), &[]),
+                    _ => pcap_of(random.bool(), random.bool(), link, &frames),
+                }
+            });
+            base.assert_same(&catalog, &format!("round {round}"), files.flatten().collect());
         }
     }
 }

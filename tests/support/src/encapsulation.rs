@@ -174,7 +174,7 @@ fn ether_type(ip: &[u8]) -> [u8; 2] {
 type Link = (u32, fn(&[u8]) -> Vec<u8>);
 
 /// Link types and link-layer headers.
-pub const LINKS: [(&str, Link); 25] = [
+pub const LINKS: [(&str, Link); 33] = [
     ("ethernet", (1, ethernet)),
     ("VLAN tag", (1, |ip| tagged(&[[0x81, 0x00]], ether_type(ip), ip))),
     ("802.1ad", (1, |ip| tagged(&[[0x88, 0xa8], [0x81, 0x00]], ether_type(ip), ip))),
@@ -213,7 +213,25 @@ pub const LINKS: [(&str, Link); 25] = [
     ),
     ("NFLOG", (239, |ip| nflog(u16::to_le_bytes, ip))),
     ("NFLOG, big-endian", (239, |ip| nflog(u16::to_be_bytes, ip))),
+    ("VN-Tag", (1, |ip| tagged(&[], [0x89, 0x26], &[&[0x80, 0x14, 0, 0], &vlan(ip)[12..]].concat()))),
+    ("time tag", (1, |ip| tagged(&[[0x81, 0]], [0x89, 0x88], &[&[1, 2, 3, 4, 5, 6], &ethernet(ip)[12..]].concat()))),
+    ("FabricPath", (1, |ip| tagged(&[], [0x89, 0x03], &[&[0, 0x60], &vlan(ip)[..], &[0xcc; 4]].concat()))),
+    ("802.1ah", (1, |ip| tagged(&[[0x88, 0xa8]], [0x88, 0xe7], &[&[0, 0, 0x4e, 0x2a], &ethernet(ip)[..]].concat()))),
+    ("LLC/SNAP", (1, |ip| if ip.len() > 1492 { ethernet(ip) } else { length_and_snap(ip) })),
+    ("Linux cooked with LLC/SNAP", (113, |ip| [&[0; 14][..], &[0, 4], &snap(ip)].concat())),
+    ("Linux cooked with a leftover tag", (113, |ip| [&[0; 14], &ether_type(ip)[..], &vlan(ip)[14..]].concat())),
+    ("Linux cooked v2 with a leftover tag", (276, |ip| [&ether_type(ip)[..], &[0; 18], &vlan(ip)[14..]].concat())),
 ];
+
+/// Adds the headers of RFC 1042.
+fn snap(ip: &[u8]) -> Vec<u8> {
+    [&[0xaa, 0xaa, 3, 0, 0, 0], &ether_type(ip)[..], ip].concat()
+}
+
+/// A frame of IEEE 802.3, which has a length in place of the `EtherType`.
+pub fn length_and_snap(ip: &[u8]) -> Vec<u8> {
+    tagged(&[], (8 + ip.len() as u16).to_be_bytes(), &snap(ip))
+}
 
 fn pktap(length: u8, link: u8, frame: &[u8]) -> Vec<u8> {
     let mut header = vec![length, 0, 0, 0, 1, 0, 0, 0, link];

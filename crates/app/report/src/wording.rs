@@ -1,7 +1,7 @@
 //! Numbers and lists in the sentences of reports.
 
-use kafkascope_base::duration::Duration;
 use kafkascope_base::units;
+use kafkascope_models::model::Nanoseconds;
 use kafkascope_models::observation::Distinct;
 
 pub(crate) fn number(number: u64) -> String {
@@ -13,7 +13,7 @@ pub(crate) fn size(bytes: u64) -> String {
 }
 
 /// A duration with few digits, such as `6.2 ms`.
-pub(crate) fn brief(duration: Duration) -> String {
+pub(crate) fn brief(duration: impl Nanoseconds) -> String {
     units::brief(duration.nanoseconds())
 }
 

@@ -2,15 +2,16 @@
 
 use std::fmt;
 use std::iter::Sum;
-use std::ops::{Add, AddAssign, Div, Mul, Neg, Sub, SubAssign};
+use std::ops::{Add, AddAssign, Div, Mul, Sub, SubAssign};
 
 use crate::time::Time;
 use crate::units;
 
-/// The difference between two capture times, printed like `1.5 s`.
+/// A length of time, printed like `1.5 s`. It is never negative.
 ///
-/// Unlike the standard library's type, it can be negative, because the clock of a capture can step back. Its arithmetic
-/// saturates, because timeouts from the wire can have any value.
+/// Its arithmetic saturates at both ends, because timeouts from the wire can have any value, and the clock of a capture
+/// can step back. So subtracting times suits a comparison with a limit. A figure for the user comes from
+/// [`Time::duration_since`], which has no value then.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Duration(i64);
 
@@ -26,22 +27,22 @@ impl Duration {
     /// About 292 years.
     pub const MAX: Self = Self(i64::MAX);
 
-    /// Converts from nanoseconds.
+    /// Converts from nanoseconds. A negative number gives [`Duration::ZERO`].
     #[inline]
     pub const fn from_nanoseconds(nanoseconds: i64) -> Self {
-        Self(nanoseconds)
+        Self(if nanoseconds < 0 { 0 } else { nanoseconds })
     }
 
     /// Converts from milliseconds.
     #[inline]
     pub const fn from_milliseconds(milliseconds: i64) -> Self {
-        Self(milliseconds.saturating_mul(Time::MILLISECOND))
+        Self::from_nanoseconds(milliseconds.saturating_mul(Time::MILLISECOND))
     }
 
     /// Converts from seconds.
     #[inline]
     pub const fn from_seconds(seconds: i64) -> Self {
-        Self(seconds.saturating_mul(Time::SECOND))
+        Self::from_nanoseconds(seconds.saturating_mul(Time::SECOND))
     }
 
     /// The exact length.
@@ -50,13 +51,13 @@ impl Duration {
         self.0
     }
 
-    /// Whole milliseconds, rounded toward zero.
+    /// Whole milliseconds, rounded down.
     #[inline]
     pub const fn milliseconds(self) -> i64 {
         self.0 / Time::MILLISECOND
     }
 
-    /// Whole seconds, rounded toward zero.
+    /// Whole seconds, rounded down.
     #[inline]
     pub const fn seconds(self) -> i64 {
         self.0 / Time::SECOND
@@ -68,11 +69,11 @@ impl Duration {
         self.0 > 0
     }
 
-    /// The length without its sign.
+    /// By how much the longer one is longer.
     #[inline]
     #[must_use]
-    pub const fn abs(self) -> Self {
-        Self(self.0.saturating_abs())
+    pub const fn abs_diff(self, other: Self) -> Self {
+        Self((self.0 - other.0).abs())
     }
 }
 
@@ -96,7 +97,7 @@ impl Sub for Duration {
 
     #[inline]
     fn sub(self, other: Self) -> Self {
-        Self(self.0.saturating_sub(other.0))
+        Self::from_nanoseconds(self.0.saturating_sub(other.0))
     }
 }
 
@@ -114,21 +115,12 @@ impl SubAssign for Duration {
     }
 }
 
-impl Neg for Duration {
-    type Output = Self;
-
-    #[inline]
-    fn neg(self) -> Self {
-        Self(self.0.saturating_neg())
-    }
-}
-
 impl Mul<i64> for Duration {
     type Output = Self;
 
     #[inline]
     fn mul(self, factor: i64) -> Self {
-        Self(self.0.saturating_mul(factor))
+        Self::from_nanoseconds(self.0.saturating_mul(factor))
     }
 }
 
@@ -138,7 +130,7 @@ impl Div<i64> for Duration {
 
     #[inline]
     fn div(self, divisor: i64) -> Self {
-        Self(self.0.saturating_div(divisor))
+        Self::from_nanoseconds(self.0.saturating_div(divisor))
     }
 }
 
@@ -150,12 +142,27 @@ impl Sum for Duration {
 
 // `Time` is a part of the stable API, but `Duration` isn't.
 #[doc(hidden)]
+impl Time {
+    /// The time since an earlier one. `None` if that is later, because the clock was set back in between.
+    #[inline]
+    pub fn duration_since(self, earlier: Self) -> Option<Duration> {
+        (self >= earlier).then(|| self - earlier)
+    }
+
+    /// The time between the two, whichever is earlier.
+    #[inline]
+    pub fn abs_diff(self, other: Self) -> Duration {
+        Duration(self.since(other).saturating_abs())
+    }
+}
+
+#[doc(hidden)]
 impl Sub for Time {
     type Output = Duration;
 
     #[inline]
     fn sub(self, earlier: Self) -> Duration {
-        Duration(self.since(earlier))
+        Duration::from_nanoseconds(self.since(earlier))
     }
 }
 
@@ -184,11 +191,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clock_that_steps_back_gives_a_negative_duration() {
+    fn a_clock_that_steps_back_gives_no_duration() {
         let first = Time::from_nanoseconds(2_000_000_000);
         let second = Time::from_nanoseconds(500_000_000);
-        assert_eq!((second - first).milliseconds(), -1500);
-        assert_eq!((second - first).abs().to_string(), "1.5 s");
+        assert_eq!(second.duration_since(first), None);
+        assert_eq!(first.duration_since(second), Some(Duration::from_milliseconds(1500)));
+        assert_eq!(second.abs_diff(first).to_string(), "1.5 s");
+        let negatives =
+            [second - first, Duration::SECOND * -1, Duration::ZERO - Duration::SECOND, Duration::from_seconds(-1)];
+        assert_eq!(negatives, [Duration::ZERO; 4]);
         assert_eq!(first - Duration::from_milliseconds(1500), second);
     }
 

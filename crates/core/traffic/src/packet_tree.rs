@@ -10,7 +10,7 @@ mod icmp;
 mod ip;
 mod links;
 mod options;
-mod spec;
+pub(crate) mod spec;
 mod tls;
 mod transport;
 mod tunnels;

@@ -19,14 +19,30 @@ pub fn contents(summary: &Summary, has_keys: bool) -> Vec<String> {
     notes.extend(unsupported_link(summary));
     notes.extend(counted(&unreadable_packets(summary)));
     notes.extend(packets_without_data(summary));
-    notes.extend(busiest_udp_port(summary));
+    notes.extend(possible_hiding_places(summary));
     notes
 }
 
-/// Names the port of a tunnel that may hide the messages of a capture without any.
-pub fn busiest_udp_port(summary: &Summary) -> Option<String> {
-    let busiest = summary.packets.busiest_udp_port?;
-    Some(format!("most undecoded UDP goes to port {} ({})", busiest.port, plural(busiest.packets, "packet(s)")))
+/// Names the UDP port and the `EtherType` that may hide messages, if there is a sign that some are missing.
+pub fn possible_hiding_places(summary: &Summary) -> Vec<String> {
+    /// Few hosts send more than one in so many packets with a protocol of their own.
+    const NOTABLE_SHARE: u64 = 20;
+
+    let packets = &summary.packets;
+    let lacks_streams = summary.messages.messages == 0 || summary.messages.one_way > 0;
+    let mut notes = Vec::new();
+    if let Some(port) = packets.busiest_udp_port
+        && lacks_streams
+    {
+        notes.push(format!("most undecoded UDP goes to port {} ({})", port.number, plural(port.packets, "packet(s)")));
+    }
+    if let Some(ether_type) = packets.busiest_ether_type
+        && (lacks_streams || summary.streams.gaps > 0 || ether_type.packets > packets.packets / NOTABLE_SHARE)
+    {
+        let count = plural(ether_type.packets, "packet(s)");
+        notes.push(format!("{count} with unknown EtherType {:#06x}", ether_type.number));
+    }
+    notes
 }
 
 /// The length to which packets were cut, if there are such packets and they agree on it. The header of a file doesn't

@@ -527,9 +527,10 @@ fn no_answer(exchange: &Exchange<Summarized>) -> String {
     if let (Outcome::Unanswered(_, until), Some(request)) = (exchange.outcome, &exchange.request)
         && exchange.outcome.is_open()
         && exchange.outcome.is_unanswered()
+        && let Some(waited) = until.duration_since(request.link.time)
     {
         text.push_str(" after ");
-        units::latency(&mut text, until.since(request.link.time));
+        units::latency(&mut text, waited.nanoseconds());
     }
     text
 }

@@ -28,7 +28,10 @@ impl TimeFormat {
                 ArrayString::from(&text).unwrap_or_default()
             }
             Self::Relative => seconds(time.since(start)),
-            Self::Delta => previous.map_or_else(ArrayString::new, |previous| seconds(time.since(previous))),
+            Self::Delta => {
+                let delta = previous.and_then(|previous| time.duration_since(previous));
+                delta.map_or_else(ArrayString::new, |delta| seconds(delta.nanoseconds()))
+            }
         }
     }
 }

@@ -442,7 +442,7 @@ impl<'p> MessageIndex<'p> {
 
     /// For a complete response: the time since its request.
     pub fn latency(&self, response: &Entry) -> Option<i64> {
-        if response.timing.is_cut {
+        if !response.timing.is_known() {
             return None;
         }
         Some(response.time.since(self.entry(response.request?)?.time))

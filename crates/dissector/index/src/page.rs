@@ -219,6 +219,7 @@ const EMPTY_PIECE: Chunk = Chunk {
     end: 0,
     packet: 0,
     time: Time::from_nanoseconds(0),
+    is_untimed: false,
     place: Location::new(0, 0),
     tls_record: 0,
     follows_gap: false,
@@ -365,12 +366,13 @@ fn code_timings(codec: &mut impl Codec, records: &mut [Record]) {
             round_trip != *last,
             proxy_time.is_some(),
             timing.throttled != 0,
+            timing.is_untimed,
         ];
         let flags = codec.number(flags.into_iter().rev().fold(0, |flags, flag| flags << 1 | u64::from(flag)), 0);
         let mut number = |bit: u8, value: u64, expected| {
             if flags >> bit & 1 == 0 { expected } else { codec.number(value, expected) }
         };
-        (timing.is_cut, timing.follows_gap) = (flags & 1 != 0, flags & 2 != 0);
+        (timing.is_cut, timing.follows_gap, timing.is_untimed) = (flags & 1 != 0, flags & 2 != 0, flags >> 8 & 1 != 0);
         timing.queued = number(2, timing.queued.cast_unsigned(), 0).cast_signed();
         let distance = number(2, timing.previous.map_or(0, |previous| entry.index.wrapping_sub(previous.get())), 0);
         timing.previous = NonZeroU64::new(entry.index.wrapping_sub(distance)).filter(|_| distance != 0);

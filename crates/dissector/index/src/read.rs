@@ -77,7 +77,7 @@ impl<'p> IndexedMessage<'p> {
         let (kind, client_id) = self.kind(&buffer.frame, &mut buffer.request, &mut buffer.window)?;
         let exchange = self.request.as_ref().map(|(request, _)| AnsweredRequest {
             request: request.index,
-            latency: entry.time.since(request.time),
+            latency: (entry.time - request.time).nanoseconds(),
             wait: entry.wait,
             is_out_of_order: entry.is_out_of_order,
             tag: 0,

@@ -50,6 +50,7 @@ fn chunk() -> impl Strategy<Value = Chunk> {
         packet,
         time: Time::from_nanoseconds(time),
         place,
+        is_untimed: false,
         tls_record,
         tcp: TcpNumbers::NONE,
     })
@@ -103,6 +104,7 @@ proptest! {
                     .map(|(max_ms, min_bytes)| Wait { max_ms, min_bytes, is_caught_up: max_ms % 3 == 0 }),
                 timing: facts.filter(|_| request.is_some()).map_or(Timing::NONE, |(one, other)| Timing {
                     is_cut: inferred,
+ is_untimed: index % 5 == 0,
                     follows_gap: has_faults,
                     queued: i64::from(one) + 1,
                     previous: std::num::NonZeroU64::new(index - distance).filter(|_| has_errors),
@@ -167,6 +169,7 @@ fn small_messages_take_few_bytes() {
             packet: 500 + index,
             time: entry.time,
             place,
+            is_untimed: false,
             tls_record: 0,
             follows_gap: false,
             tcp: TcpNumbers::NONE,

@@ -20,7 +20,7 @@ use crate::events;
 pub(crate) fn outline<'a>(facts: &'a Facts<'a>) -> Json<'a> {
     let partitions = facts.selection.partitions().map(|(place, account)| partition(facts, place, account));
     let flows = vec![
-        ("duration_ms", Json::value(milliseconds(facts.flows.duration()))),
+        ("duration_ms", Json::value(milliseconds(facts.flows.end().duration_since(facts.flows.period.0)))),
         ("brokers", Json::rows(brokers::json(facts))),
         ("topics", Json::rows(topics::json(facts))),
     ];

@@ -3,8 +3,7 @@
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_document::Cell;
-use kafkascope_models::model::Coverage;
-use kafkascope_models::model::without_number;
+use kafkascope_models::model::{Age, Coverage, Nanoseconds, without_number};
 use kafkascope_models::observation::{Instance, Symbol, Symbols};
 use serde_json::{Value, json};
 
@@ -50,6 +49,10 @@ pub(super) fn instances<'i>(names: &Symbols, clients: impl IntoIterator<Item = &
 
 pub(super) fn milliseconds(duration: impl Into<Option<Duration>>) -> Value {
     Cell::from(duration.into()).into()
+}
+
+pub(super) fn age_in_milliseconds(age: Option<Age>) -> Value {
+    Cell::from(age.map(|age| Cell::Duration(age.nanoseconds()))).into()
 }
 
 /// Rounds a rate to three decimals.

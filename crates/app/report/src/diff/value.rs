@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kafkascope_base::percentile::{rank, value_at_rank};
-use kafkascope_models::model::Times;
+use kafkascope_models::model::{Nanoseconds, Times};
 
 /// What a capture shows of a fact. Those of several instances can be added up.
 #[derive(Debug, Clone)]
@@ -150,7 +150,7 @@ impl Value {
         Self::Ratio { part: sum as f64, whole: count as f64, doubt: 0.0, events }
     }
 
-    pub(super) fn median(times: &Times) -> Self {
+    pub(super) fn median(times: &Times<impl Nanoseconds>) -> Self {
         let values = times.values().map(|(time, count)| (time.nanoseconds() as f64 / 1e6, count)).collect();
         Self::Median { values, events: times.count }
     }

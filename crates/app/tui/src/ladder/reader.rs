@@ -178,7 +178,9 @@ impl<'i, 'p> Reader<'i, 'p> {
             ladder.arrows.push(Arrow {
                 row,
                 time: first.map_or(0, |first| entry.time.since(first)),
-                gap: previous.replace(entry.time).map(|previous| entry.time.since(previous)),
+                gap: previous
+                    .replace(entry.time)
+                    .and_then(|previous| Some(entry.time.duration_since(previous)?.nanoseconds())),
                 client,
                 broker,
                 generations: membership.take_generations(entry.index),

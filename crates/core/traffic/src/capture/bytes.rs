@@ -1,9 +1,10 @@
 //! Integers in the byte order of a file.
 
 /// Byte order of a capture file or pcapng section.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ByteOrder {
     /// Least significant byte first.
+    #[default]
     Little,
     /// Most significant byte first.
     Big,

@@ -1,6 +1,6 @@
 //! Counts of packets for the closing summary.
 
-use super::{Generator, LinkType, Overlap, Packet, Segment, SkipReason, UdpPort};
+use super::{Busiest, Generator, LinkType, Overlap, Packet, Segment, SkipReason};
 
 /// Number of packets by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -9,10 +9,12 @@ pub struct PacketCounters {
     pub packets: u64,
     /// Packets with a TCP segment.
     pub segments: u64,
-    /// See [`SkipReason::NotTcp`].
+    /// See [`SkipReason::NotTcp`] and [`SkipReason::EtherType`].
     pub not_tcp: u64,
-    /// In a capture without messages: where most of the UDP packets go that are neither DNS nor a known tunnel.
-    pub busiest_udp_port: Option<UdpPort>,
+    /// Where most of the UDP packets go that are neither DNS nor a known tunnel.
+    pub busiest_udp_port: Option<Busiest>,
+    /// The most frequent [`SkipReason::EtherType`].
+    pub busiest_ether_type: Option<Busiest>,
     /// See [`SkipReason::Tunnel`].
     pub tunnels: u64,
     /// See [`SkipReason::Fragment`].
@@ -37,7 +39,7 @@ impl PacketCounters {
         self.packets += 1;
         match outcome {
             Ok(_) => self.segments += 1,
-            Err(SkipReason::NotTcp) => self.not_tcp += 1,
+            Err(SkipReason::NotTcp | SkipReason::EtherType(_)) => self.not_tcp += 1,
             Err(SkipReason::Tunnel) => self.tunnels += 1,
             Err(SkipReason::Fragment) => self.fragments += 1,
             Err(SkipReason::InvalidHeaders) => self.invalid_headers += 1,
@@ -59,10 +61,9 @@ pub struct PayloadCounters {
 }
 
 impl PayloadCounters {
-    /// Counts a packet that lacks bytes, unless it was already that short on the wire. `are_slices` has an entry for each
-    /// capture.
+    /// Counts a packet that lacks bytes. `are_slices` has an entry for each capture.
     #[cold]
-    pub(crate) fn count_incomplete(&mut self, packet: &Packet<'_>, are_slices: &[bool]) {
+    pub(crate) fn count_cut(&mut self, packet: &Packet<'_>, are_slices: &[bool]) {
         // Slices and the recordings of a proxy write bare headers for the bytes that they lack or withhold.
         if are_slices.get(usize::from(packet.place.capture)) == Some(&true)
             || packet.data.ends_with(&Generator::Proxy.option())
@@ -70,10 +71,8 @@ impl PayloadCounters {
             return;
         }
         let length = packet.data.len() as u32;
-        if length < packet.original_length {
-            let (shortest, longest) = self.cut_lengths.unwrap_or((length, length));
-            self.cut_lengths = Some((shortest.min(length), longest.max(length)));
-            self.cut += 1;
-        }
+        let (shortest, longest) = self.cut_lengths.unwrap_or((length, length));
+        self.cut_lengths = Some((shortest.min(length), longest.max(length)));
+        self.cut += 1;
     }
 }

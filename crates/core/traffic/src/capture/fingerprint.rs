@@ -7,7 +7,7 @@ use super::tcp_options::TcpOptions;
 use super::{LinkType, Packet, Segment};
 
 /// Generated captures start all connections with the same small sequence numbers. Real ones are random (RFC 6528).
-const MIN_RANDOM: u32 = 1 << 16;
+pub(crate) const MIN_RANDOM: u32 = 1 << 16;
 /// A larger difference of hop limits comes from senders with different initial values, such as 64 and 128.
 const MAX_HOPS: u8 = 30;
 /// Maximum time between copies in one capture. A router may hold a packet while it resolves an address.

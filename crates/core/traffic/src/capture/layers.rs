@@ -11,14 +11,23 @@ use etherparse::{TcpSlice, ip_number};
 use kafkascope_base::time::Time;
 
 use super::ip::{Fragment, Ip};
+use super::tags::{Next, Tag};
 use super::tracer::{Header, Tracer};
 use super::{LinkType, Location, Packet, Segment, SkipReason, links};
 
 const ETHER_IPV4: u16 = 0x0800;
 const ETHER_ARP: u16 = 0x0806;
 const ETHER_IPV6: u16 = 0x86dd;
-/// 802.1Q, 802.1ad, and the number used for `QinQ` before 802.1ad.
-const ETHER_VLAN: [u16; 3] = [0x8100, 0x88a8, 0x9100];
+/// The protocols with which neighbors on a link talk to each other: ARP, Wake-on-LAN, RARP, flow control, LACP, `PPPoE`
+/// discovery, 802.1X, LLDP, PTP, connectivity checks, and loop detection. None of them carries IP.
+const ETHER_CONTROL: [u16; 11] =
+    [ETHER_ARP, 0x0842, 0x8035, 0x8808, 0x8809, 0x8863, 0x888e, 0x88cc, 0x88f7, 0x8902, 0x9000];
+/// IEEE 802.3: up to this number, the field is a length, and LLC follows.
+const MAX_LENGTH: u16 = 1500;
+/// In a cooked capture, the protocol of frames with LLC.
+const COOKED_LLC: u16 = 4;
+/// Ethernet pads shorter payloads.
+const MIN_PAYLOAD: usize = 46;
 const ETHER_MPLS: [u16; 2] = [0x8847, 0x8848];
 const ETHER_PPPOE_SESSION: u16 = 0x8864;
 /// Ethernet inside GRE.
@@ -84,7 +93,7 @@ impl<'a> LayerParser<'a> {
     /// The IP header of such a packet.
     #[inline(always)]
     pub(super) fn common_ip(packet: &Packet<'a>) -> Option<Ip<'a>> {
-        let truncated = packet.original_length.saturating_sub(packet.data.len() as u32);
+        let truncated = packet.truncated();
         let ip = match ether_header(packet.link, packet.data)? {
             (ETHER_IPV4, bytes) => Ip::version_4(bytes, truncated, false),
             (ETHER_IPV6, bytes) => Ip::version_6(bytes, truncated),
@@ -99,7 +108,7 @@ impl<'a> LayerParser<'a> {
             time: packet.time,
             data: packet.data,
             place: packet.place,
-            truncated: packet.original_length.saturating_sub(packet.data.len() as u32),
+            truncated: packet.truncated(),
             verify_checksums,
             depth: 0,
             tracer: (),
@@ -171,29 +180,60 @@ impl<'a, T: Tracer> LayerParser<'a, T> {
     fn ether_frame(&self, link: LinkType, frame: &'a [u8]) -> Parsed<'a, T> {
         self.tracer.enter(Header::Link(link), frame);
         let (ether_type, payload) = ether_header(link, frame).ok_or(SkipReason::InvalidHeaders)?;
-        self.ether_payload(ether_type, payload)
+        match ether_type {
+            _ if link == LinkType::ETHERNET => self.ether_payload(ether_type, payload),
+            COOKED_LLC => self.llc(payload),
+            // Linux numbers its other protocols without an `EtherType` here too.
+            ..=MAX_LENGTH => Err(SkipReason::NotTcp),
+            _ if has_leftover_tag(ether_type, payload, self.truncated) => self.tag(Tag::Vlan, payload),
+            _ => self.ether_payload(ether_type, payload),
+        }
     }
 
-    /// Skips VLAN tags (two bytes, then another `EtherType`) and continues with the payload.
     fn ether_payload(&self, ether_type: u16, payload: &'a [u8]) -> Parsed<'a, T> {
-        let (mut ether_type, mut payload) = (ether_type, payload);
-        while ETHER_VLAN.contains(&ether_type) {
-            self.tracer.enter(Header::Vlan, payload);
-            let (&[_, _, next_0, next_1], rest) = payload.split_first_chunk().ok_or(SkipReason::InvalidHeaders)?;
-            ether_type = u16::from_be_bytes([next_0, next_1]);
-            payload = rest;
-        }
         match ether_type {
             ETHER_IPV4 | ETHER_IPV6 => self.ip(payload),
             ETHER_PPPOE_SESSION => self.enter_tunnel()?.pppoe(payload),
+            length @ ..=MAX_LENGTH => self.llc(payload.get(..length.into()).unwrap_or(payload)),
+            _ if let Some(tag) = Tag::of(ether_type) => self.tag(tag, payload),
             _ if ETHER_MPLS.contains(&ether_type) => self.enter_tunnel()?.mpls(payload),
+            _ if ETHER_CONTROL.contains(&ether_type) => Err(SkipReason::NotTcp),
+            _ => Err(SkipReason::EtherType(ether_type)),
+        }
+    }
+
+    /// Skips a tag and those that follow it directly. Any number of them counts as one tunnel at most.
+    fn tag(&self, mut tag: Tag, mut bytes: &'a [u8]) -> Parsed<'a, T> {
+        loop {
+            self.tracer.enter(Header::Tag(tag), bytes);
+            let layout = tag.layout();
+            let (header, payload) = bytes.split_at_checked(layout.length()).ok_or(SkipReason::InvalidHeaders)?;
+            if layout.next == Next::Frame {
+                return self.enter_tunnel()?.ethernet(payload);
+            }
+            let ether_type = header.last_chunk().map_or(0, |last| u16::from_be_bytes(*last));
+            let Some(next) = Tag::of(ether_type) else { return self.ether_payload(ether_type, payload) };
+            (tag, bytes) = (next, payload);
+        }
+    }
+
+    /// Only with these organization codes does SNAP have an `EtherType` (RFC 1042, IEEE 802.1H).
+    fn llc(&self, bytes: &'a [u8]) -> Parsed<'a, T> {
+        match bytes {
+            [0xaa, 0xaa, 0x03, 0, 0, 0 | 0xf8, ..] => self.enter_tunnel()?.tag(Tag::Snap, bytes),
             _ => Err(SkipReason::NotTcp),
         }
     }
 
     /// Parses an IP packet, which may be followed by padding.
     fn ip(&self, bytes: &'a [u8]) -> Parsed<'a, T> {
-        self.ip_payload(Ip::parse(bytes, self.truncated, self.verify_checksums, self.tracer)?)
+        let mut ip = Ip::parse(bytes, self.truncated, self.verify_checksums, self.tracer)?;
+        // If an outer length has ended the packet, what its own length counts beyond that is the padding of the frame.
+        let padding = self.data.subslice_range(bytes).map_or(0, |range| self.data.len() - range.end) as u32;
+        if padding > 0 && ip.missing <= padding.saturating_add(self.truncated) {
+            ip.missing = 0;
+        }
+        self.ip_payload(ip)
     }
 
     fn ip_payload(&self, ip: Ip<'a>) -> Parsed<'a, T> {
@@ -223,12 +263,20 @@ impl<'a, T: Tracer> LayerParser<'a, T> {
         }
     }
 
-    /// Detects tunnels by port and a valid header. The length in the UDP header is ignored: it may not be set before
-    /// segmentation offload. `missing` is the number of bytes that weren't captured.
+    /// Detects tunnels by port and a valid header. `missing` is the number of bytes that weren't captured.
     fn udp(&self, bytes: &'a [u8], missing: u32) -> Parsed<'a, T> {
-        let Some((&[_, _, port_0, port_1, ..], payload)) = bytes.split_first_chunk::<8>() else {
+        const HEADER: usize = 8;
+        let Some((&[_, _, port_0, port_1, length_0, length_1, ..], mut payload)) = bytes.split_first_chunk::<HEADER>()
+        else {
             return Err(SkipReason::NotTcp);
         };
+        // Before segmentation offload, the length is 0 or that of one segment. So it may only take away padding.
+        if let Some(length) = usize::from(u16::from_be_bytes([length_0, length_1])).checked_sub(HEADER)
+            && let Some((datagram, padding)) = payload.split_at_checked(length)
+            && padding.len() < MIN_PAYLOAD
+        {
+            payload = datagram;
+        }
         match u16::from_be_bytes([port_0, port_1]) {
             PORT_GENEVE => self.enter_tunnel()?.geneve(payload),
             port if PORTS_VXLAN.contains(&port) || is_certainly_vxlan(payload, missing) => {
@@ -291,7 +339,7 @@ impl<'a, T: Tracer> LayerParser<'a, T> {
             // Keep-alives are empty.
             0 | ETHER_ARP => Err(SkipReason::NotTcp),
             ether_type @ (ETHER_IPV4 | ETHER_IPV6) => self.ether_payload(ether_type, payload),
-            ether_type if ETHER_VLAN.contains(&ether_type) || ETHER_MPLS.contains(&ether_type) => {
+            ether_type if Tag::of(ether_type).is_some() || ETHER_MPLS.contains(&ether_type) => {
                 self.ether_payload(ether_type, payload)
             }
             _ => Err(SkipReason::Tunnel),
@@ -407,9 +455,7 @@ impl<'a, T: Tracer> LayerParser<'a, T> {
 
     /// Position of a part of `self.data`.
     fn place_of(&self, part: &[u8]) -> Location {
-        // Comparing addresses is simpler than adding up the lengths of all headers.
-        let before = part.as_ptr().addr().checked_sub(self.data.as_ptr().addr());
-        self.place.after(before.filter(|before| *before <= self.data.len()).unwrap_or_default() as u64)
+        self.place.after(self.data.subslice_range(part).map_or(0, |range| range.start) as u64)
     }
 }
 
@@ -429,17 +475,26 @@ fn ether_header(link: LinkType, frame: &[u8]) -> Option<(u16, &[u8])> {
 /// Whether the payload of UDP is VXLAN, whatever its port: no reserved bit is set, and an Ethernet frame follows whose IP
 /// packet ends where the datagram does.
 fn is_certainly_vxlan(payload: &[u8], missing: u32) -> bool {
-    /// Ethernet pads shorter payloads.
-    const MIN_PAYLOAD: usize = 46;
-
     let [0x08, 0, 0, 0, _, _, _, 0, frame @ ..] = payload else { return false };
     let (ether_type, ip) = match ether_header(LinkType::ETHERNET, frame) {
-        Some((tag, &[_, _, high, low, ref ip @ ..])) if ETHER_VLAN.contains(&tag) => {
+        Some((tag, &[_, _, high, low, ref ip @ ..])) if Tag::of(tag) == Some(Tag::Vlan) => {
             (u16::from_be_bytes([high, low]), ip)
         }
         Some(untagged) => untagged,
         None => return false,
     };
+    is_whole_ip(ether_type, ip, missing)
+}
+
+/// Whether the payload of a cooked header starts with a VLAN tag, although the header names the protocol after that. Linux
+/// has taken the tag's `EtherType` for the header, and then replaced it.
+fn has_leftover_tag(ether_type: u16, payload: &[u8], truncated: u32) -> bool {
+    let &[_, _, high, low, ref ip @ ..] = payload else { return false };
+    u16::from_be_bytes([high, low]) == ether_type && is_whole_ip(ether_type, ip, truncated)
+}
+
+/// Whether some bytes are an IP packet that ends where they do. `missing` more of them weren't captured.
+fn is_whole_ip(ether_type: u16, ip: &[u8], missing: u32) -> bool {
     let (stated, uncounted) = match (ether_type, ip) {
         (ETHER_IPV4, &[0x45..=0x4f, _, high, low, ..]) => (u16::from_be_bytes([high, low]), 0),
         (ETHER_IPV6, &[0x60..=0x6f, _, _, _, high, low, ..]) => (u16::from_be_bytes([high, low]), 40),
@@ -456,7 +511,7 @@ fn is_bare_ip(frame: &[u8], truncated: u32) -> bool {
     let length = frame.len().saturating_add(truncated as usize);
     let has_ether_type = ether_header(LinkType::ETHERNET, frame).is_some_and(|(ether_type, _)| {
         [ETHER_IPV4, ETHER_IPV6, ETHER_ARP, ETHER_PPPOE_SESSION].contains(&ether_type)
-            || ETHER_VLAN.contains(&ether_type)
+            || Tag::of(ether_type).is_some()
             || ETHER_MPLS.contains(&ether_type)
     });
     match *frame {

@@ -6,7 +6,7 @@ use std::ops::Range;
 use kafkascope_base::time::Time;
 
 use super::bytes::{ByteOrder, padded};
-use super::{InterfaceId, Process};
+use super::{InterfaceId, Outlook, Process};
 
 /// Position of a byte in an input, from which it can be read again.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -70,15 +70,20 @@ pub struct Packet<'a> {
     pub comments: Comments<'a>,
     /// TLS key log lines stored between the previous packet and this one.
     pub secrets: &'a [u8],
+    /// Set if the timestamps around it are unusual.
+    pub outlook: Option<&'a Outlook>,
 }
 
 /// A packet in the reader's window. Ranges are relative to the start of the window.
+#[derive(Clone)]
 pub(super) struct PacketRange {
     pub(super) data: Range<usize>,
     pub(super) options: Range<usize>,
     /// Length of the whole record or block.
     pub(super) total: usize,
     pub(super) time: Time,
+    /// Its fraction of a second is out of range, or has another unit than the file says.
+    pub(super) is_time_invalid: bool,
     pub(super) interface: u32,
     pub(super) interface_id: InterfaceId,
     pub(super) link: LinkType,
@@ -152,7 +157,24 @@ impl<'a> Packet<'a> {
     /// A packet that was read again. It has only what its bytes are parsed with.
     pub fn again(link: LinkType, data: &'a [u8], original_length: u32) -> Self {
         let (time, place, comments) = (Time::default(), Location::default(), Comments::new(&[], ByteOrder::Big, 0));
-        Self { number: 0, time, interface: 0, link, data, place, original_length, comments, secrets: &[] }
+        Self {
+            number: 0,
+            time,
+            interface: 0,
+            link,
+            data,
+            place,
+            original_length,
+            comments,
+            secrets: &[],
+            outlook: None,
+        }
+    }
+
+    /// The number of bytes after its data that weren't captured.
+    #[inline]
+    pub(crate) fn truncated(&self) -> u32 {
+        self.original_length.saturating_sub(self.data.len() as u32)
     }
 
     /// Whether it has a place for its process: options, or Apple's header.

@@ -12,7 +12,7 @@ use super::bytes::ByteOrder;
 use super::packet::PacketRange;
 use super::recover::LOOK_AHEAD;
 use super::window::Window;
-use super::{CaptureError, InterfaceId, LinkType};
+use super::{CaptureError, InterfaceId, LinkType, pcapng};
 
 /// Consecutive packets are rarely further apart.
 pub(super) const NEAR_SECONDS: u32 = 30 * 86_400;
@@ -42,6 +42,8 @@ pub(super) struct Pcap {
     snap_length: u32,
     /// The last record, which the next one is compared with.
     last: Option<Record>,
+    /// The header says microseconds, but the fractions are so large that they must be nanoseconds.
+    has_wrong_unit: bool,
     /// Packets dropped so far. Only snoop files contain this.
     drops: u64,
 }
@@ -89,28 +91,20 @@ impl Pcap {
     pub(super) fn open<R: Read>(window: &mut Window<R>) -> Result<Option<Self>, CaptureError> {
         let offset = window.offset();
         let header = window.fill(SNOOP_HEADER).map_err(|source| CaptureError::Io { offset, source })?;
-        let (layout, order, units_per_second) = match header {
-            [0xd4, 0xc3, 0xb2, 0xa1, ..] => (Layout::Pcap, ByteOrder::Little, MICROSECONDS),
-            [0xa1, 0xb2, 0xc3, 0xd4, ..] => (Layout::Pcap, ByteOrder::Big, MICROSECONDS),
-            [0x4d, 0x3c, 0xb2, 0xa1, ..] => (Layout::Pcap, ByteOrder::Little, NANOSECONDS),
-            [0xa1, 0xb2, 0x3c, 0x4d, ..] => (Layout::Pcap, ByteOrder::Big, NANOSECONDS),
-            [0x34, 0xcd, 0xb2, 0xa1, ..] => (Layout::Modified, ByteOrder::Little, MICROSECONDS),
-            [0xa1, 0xb2, 0xcd, 0x34, ..] => (Layout::Modified, ByteOrder::Big, MICROSECONDS),
-            [b's', b'n', b'o', b'o', b'p', 0, 0, 0, ..] => (Layout::Snoop, ByteOrder::Big, MICROSECONDS),
-            _ => return Ok(None),
-        };
+        let Some((layout, order, units_per_second)) = kind_of(header) else { return Ok(None) };
         let needed = if layout == Layout::Snoop { SNOOP_HEADER } else { FILE_HEADER };
         let header = window.fill(needed).map_err(|source| CaptureError::Io { offset, source })?;
         if header.len() < needed {
             return Err(CaptureError::FileHeaderTruncated { length: header.len() as u64, needed: needed as u64 });
         }
         let (link, snap_length) = match layout {
-            Layout::Snoop => (snoop_link(order, header)?, 0),
-            Layout::Pcap | Layout::Modified => pcap_link(order, header)?,
+            Layout::Snoop => (snoop_link(order, header, offset)?, 0),
+            Layout::Pcap | Layout::Modified => pcap_link(order, header, offset)?,
         };
         window.consume(needed);
         let packet_limit = snap_length.clamp(DEFAULT_PACKET_LIMIT, PACKET_LIMIT);
-        Ok(Some(Self { layout, order, units_per_second, link, packet_limit, snap_length, last: None, drops: 0 }))
+        let (last, has_wrong_unit, drops) = (None, false, 0);
+        Ok(Some(Self { layout, order, units_per_second, link, packet_limit, snap_length, last, has_wrong_unit, drops }))
     }
 
     /// Length of the record at the start of `bytes`, if it can be read without looking at the one after it.
@@ -141,14 +135,22 @@ impl Pcap {
     #[inline(always)]
     pub(super) fn next_buffered(&mut self, bytes: &[u8]) -> Option<PacketRange> {
         let record = self.record(bytes)?;
-        if record.total > bytes.len() || !self.follows(&record, self.last.as_ref()) {
+        if record.total > bytes.len() || self.is_time_invalid(&record) || !self.follows(&record, self.last.as_ref()) {
             return None;
         }
-        self.last = Some(record);
-        Some(self.accept(record))
+        (self.last, self.drops) = (Some(record), record.drops.into());
+        Some(self.range_of(record))
     }
 
-    /// Finds the next packet at the start of the window. Returns None at the end of the file.
+    /// The packet at the start of `bytes`, for a look ahead. Its bytes may be incomplete.
+    #[inline]
+    pub(super) fn peek(&self, bytes: &[u8]) -> Option<PacketRange> {
+        let record = self.record(bytes).filter(|record| self.is_possible(record) && record.has_valid_length())?;
+        Some(self.range_of(record))
+    }
+
+    /// Finds the next packet at the start of the window. Returns None at the end of the file, which another one may
+    /// follow.
     pub(super) fn next<R: Read>(
         &mut self,
         window: &mut Window<R>,
@@ -165,7 +167,7 @@ impl Pcap {
         };
         let start = self.header_length();
         let header = window.fill(start).map_err(io)?;
-        if header.is_empty() {
+        if header.is_empty() || starts_file(header) || pcapng::starts_section(header) {
             return Ok(None);
         }
         let Some(record) = self.record(header) else {
@@ -182,26 +184,47 @@ impl Pcap {
         if available < record.total {
             return Err(truncated(available, available.saturating_sub(start), record.total - start));
         }
+        let previous = self.last;
         if self.follows(&record, self.last.as_ref()) {
             self.last = Some(record);
         } else {
             self.check_odd_record(record, window).map_err(io)?.ok_or(CaptureError::Record { offset, packet })?;
         }
-        Ok(Some(self.accept(record)))
+        self.drops = record.drops.into();
+        self.judge_unit(&record, previous.as_ref());
+        Ok(Some(self.range_of(record)))
+    }
+
+    /// Decides whether a file for microseconds has nanoseconds at a record. A single odd fraction doesn't show that, and
+    /// one in a thousand fractions in nanoseconds is small enough for microseconds.
+    fn judge_unit(&mut self, record: &Record, previous: Option<&Record>) {
+        let is_large = |record: &Record| (2 * self.units_per_second..NANOSECONDS).contains(&record.fraction);
+        self.has_wrong_unit = match previous {
+            Some(previous) if self.has_wrong_unit => {
+                is_large(record) || record.seconds == previous.seconds || is_large(previous) && record.is_near(previous)
+            }
+            // An odd record only becomes the last one if the next is like it.
+            _ => is_large(record) && self.last.as_ref().is_some_and(is_large),
+        };
     }
 
     #[inline(always)]
-    fn accept(&mut self, record: Record) -> PacketRange {
-        self.drops = record.drops.into();
+    fn is_time_invalid(&self, record: &Record) -> bool {
+        self.has_wrong_unit || record.fraction >= self.units_per_second
+    }
+
+    #[inline(always)]
+    fn range_of(&self, record: Record) -> PacketRange {
         let start = self.header_length();
         let data = Range { start, end: start + record.length as usize };
-        let nanoseconds_per_unit = if self.units_per_second == NANOSECONDS { 1 } else { 1000 };
+        let nanoseconds_per_unit = if self.units_per_second == NANOSECONDS || self.has_wrong_unit { 1 } else { 1000 };
         let time = i64::from(record.seconds) * Time::SECOND + i64::from(record.fraction) * nanoseconds_per_unit;
         PacketRange {
             options: data.end..data.end,
             total: record.total,
             data,
             time: Time::from_nanoseconds(time),
+            is_time_invalid: self.is_time_invalid(&record),
             interface: 0,
             interface_id: InterfaceId::NONE,
             link: self.link,
@@ -229,7 +252,11 @@ impl Pcap {
             if bytes.len() == end || end > LOOK_AHEAD {
                 break;
             }
-            let Some(next) = bytes.get(end..).and_then(|rest| self.record(rest)) else { return Ok(None) };
+            let rest = bytes.get(end..).unwrap_or_default();
+            if starts_file(rest) || pcapng::starts_section(rest) {
+                break;
+            }
+            let Some(next) = self.record(rest) else { return Ok(None) };
             if end == record.total && self.follows(&next, self.last.as_ref()) {
                 return Ok(Some(()));
             }
@@ -306,8 +333,32 @@ impl Pcap {
     }
 }
 
+/// Layout, byte order and units per second of the file that starts with some bytes.
+fn kind_of(header: &[u8]) -> Option<(Layout, ByteOrder, u32)> {
+    Some(match header {
+        [0xd4, 0xc3, 0xb2, 0xa1, ..] => (Layout::Pcap, ByteOrder::Little, MICROSECONDS),
+        [0xa1, 0xb2, 0xc3, 0xd4, ..] => (Layout::Pcap, ByteOrder::Big, MICROSECONDS),
+        [0x4d, 0x3c, 0xb2, 0xa1, ..] => (Layout::Pcap, ByteOrder::Little, NANOSECONDS),
+        [0xa1, 0xb2, 0x3c, 0x4d, ..] => (Layout::Pcap, ByteOrder::Big, NANOSECONDS),
+        [0x34, 0xcd, 0xb2, 0xa1, ..] => (Layout::Modified, ByteOrder::Little, MICROSECONDS),
+        [0xa1, 0xb2, 0xcd, 0x34, ..] => (Layout::Modified, ByteOrder::Big, MICROSECONDS),
+        [b's', b'n', b'o', b'o', b'p', 0, 0, 0, ..] => (Layout::Snoop, ByteOrder::Big, MICROSECONDS),
+        _ => return None,
+    })
+}
+
+/// Whether another file starts in the place of a record or block. As a time, its magic number would be one second of
+/// this century, so the version has to follow.
+pub(super) fn starts_file(bytes: &[u8]) -> bool {
+    match (kind_of(bytes), bytes) {
+        (Some((Layout::Snoop, ..)), _) => true,
+        (Some((_, order, _)), &[_, _, _, _, a, b, c, d, ..]) => order.u16([a, b]) == 2 && order.u16([c, d]) <= 4,
+        _ => false,
+    }
+}
+
 /// Link type and snap length from a pcap file header.
-fn pcap_link(order: ByteOrder, header: &[u8]) -> Result<(LinkType, u32), CaptureError> {
+fn pcap_link(order: ByteOrder, header: &[u8], offset: u64) -> Result<(LinkType, u32), CaptureError> {
     let [_magic, version, _zone, _accuracy, snap_length, network] = order.words(header).unwrap_or_default();
     let (major, minor) = match order {
         ByteOrder::Little => (version as u16, (version >> 16) as u16),
@@ -315,21 +366,21 @@ fn pcap_link(order: ByteOrder, header: &[u8]) -> Result<(LinkType, u32), Capture
     };
     // Before 2.3, the two lengths of a record were swapped; no tool of this century writes that.
     if major != 2 || minor < 3 {
-        return Err(CaptureError::Version { format: "pcap", offset: 0, major, minor });
+        return Err(CaptureError::Version { format: "pcap", offset, major, minor });
     }
     // The upper bits are the length of the frame check sequence, which IP's own length leaves out anyway.
     Ok((LinkType(network as u16), snap_length))
 }
 
 /// Link type from a snoop file header.
-fn snoop_link(order: ByteOrder, header: &[u8]) -> Result<LinkType, CaptureError> {
+fn snoop_link(order: ByteOrder, header: &[u8], offset: u64) -> Result<LinkType, CaptureError> {
     const VERSION: u32 = 2;
     const IEEE_802_3: u32 = 0;
     const ETHERNET: u32 = 4;
 
     let [_, _, version, link] = order.words(header).unwrap_or_default();
     if version != VERSION {
-        return Err(CaptureError::Version { format: "snoop", offset: 0, major: version as u16, minor: 0 });
+        return Err(CaptureError::Version { format: "snoop", offset, major: version as u16, minor: 0 });
     }
     match link {
         IEEE_802_3 | ETHERNET => Ok(LinkType::ETHERNET),

@@ -20,7 +20,7 @@ use super::own_comments::{
 };
 use super::packet::{Options, PacketRange};
 use super::window::Window;
-use super::{CaptureError, Comments, InterfaceId, LinkType, LocalClient, Names, PacketDirection, Process};
+use super::{CaptureError, Comments, InterfaceId, LinkType, LocalClient, Names, PacketDirection, Process, pcap};
 
 const SECTION_HEADER: u32 = 0x0a0d_0d0a;
 const INTERFACE_DESCRIPTION: u32 = 1;
@@ -58,7 +58,7 @@ const INTERFACE_LIMIT: usize = 65_536;
 const PROCESS_LIMIT: usize = 65_536;
 
 /// A pcapng file.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct PcapNg {
     order: ByteOrder,
     /// Interfaces of the current section.
@@ -117,20 +117,7 @@ impl PcapNg {
         if start.len() < needed {
             return Err(CaptureError::FileHeaderTruncated { length: start.len() as u64, needed: needed as u64 });
         }
-        let mut pcapng = Self {
-            order: ByteOrder::Little,
-            interfaces: Vec::new(),
-            processes: Vec::new(),
-            interfaces_before: 0,
-            drops_before: 0,
-            last_time: Time::default(),
-            clock: None,
-            shift: 0,
-            has_skipped: false,
-            names: None,
-            comments: Vec::new(),
-            extras: Extras::default(),
-        };
+        let mut pcapng = Self::default();
         let block = pcapng.block_header(window, 1)?.ok_or(CaptureError::Empty)?;
         let options = section_options(pcapng.block_body(window, &block, 1)?);
         pcapng.note_section(options);
@@ -176,7 +163,7 @@ impl PcapNg {
     }
 
     /// Finds the next packet at the start of the window, and appends the key logs before it to `secrets`. Returns None
-    /// at the end of the file. `last_number` is that of the previous packet; other blocks that take a number raise it.
+    /// at the end of the file, which one in another format may follow. `last_number` is that of the previous packet; other blocks that take a number raise it.
     pub(super) fn next<R: Read>(
         &mut self,
         window: &mut Window<R>,
@@ -201,6 +188,25 @@ impl PcapNg {
             window.consume(block.length as usize);
         }
         Ok(None)
+    }
+
+    /// The packet in the block at the start of `bytes`, for a look ahead.
+    pub(super) fn peek(&self, bytes: &[u8]) -> Option<PacketRange> {
+        let mut skipped = 0;
+        loop {
+            let [kind, length] = self.order.words(bytes.get(skipped..)?)?;
+            let block = Block { kind, offset: 0, length };
+            if kind == SECTION_HEADER || !block.is_length_possible() {
+                return None;
+            }
+            let body = bytes.get(skipped + BLOCK_HEADER..skipped + length as usize - BLOCK_TRAILER)?;
+            if matches!(kind, ENHANCED_PACKET | PACKET | SIMPLE_PACKET) {
+                let range = self.packet(&block, body, 0).ok()?;
+                let data = skipped + range.data.start..skipped + range.data.end;
+                return Some(PacketRange { data, options: 0..0, total: skipped + range.total, ..range });
+            }
+            skipped += length as usize;
+        }
     }
 
     /// Reads the blocks before the next packet, as far as the window has them. Damage is left to [`PcapNg::next`].
@@ -371,7 +377,7 @@ impl PcapNg {
         let offset = window.offset();
         let io = |source| CaptureError::Io { offset, source };
         let bytes = window.fill(BLOCK_HEADER).map_err(io)?;
-        if bytes.is_empty() {
+        if bytes.is_empty() || pcap::starts_file(bytes) {
             return Ok(None);
         }
         // The type of a section header reads the same in both byte orders.
@@ -613,6 +619,7 @@ impl PcapNg {
             options: options_start.min(body_end)..body_end,
             total: block.length as usize,
             time: ticks.map_or(self.last_time, |ticks| description.clock.time(ticks)),
+            is_time_invalid: false,
             interface: self.interfaces_before.saturating_add(interface),
             interface_id: description.id,
             link: description.link,
@@ -620,6 +627,11 @@ impl PcapNg {
             order: self.order,
         })
     }
+}
+
+/// Whether a section header starts in the place of a record of another format.
+pub(super) fn starts_section(bytes: &[u8]) -> bool {
+    bytes.starts_with(&SECTION_HEADER.to_be_bytes()) && section_order(bytes).is_some()
 }
 
 /// The byte order of the section that starts with `header`.

@@ -6,13 +6,15 @@ use std::io::{self, Read};
 use kafkascope_base::time::Time;
 
 use super::file::Lost;
+use super::outlook::{self, Lookout, Position};
 use super::packet::PacketRange;
-use super::pcap::Pcap;
-use super::pcapng::PcapNg;
+use super::pcap::{self, Pcap};
+use super::pcapng::{self, PcapNg};
 use super::window::Window;
 use super::{Alteration, CaptureError, Comments, Location, Names, Packet, banner, diagnosis, recover};
 
-/// Reads the packets of a pcap, pcapng or snoop file. The format is detected from the first bytes.
+/// Reads the packets of a pcap, pcapng or snoop file. The format is detected from the first bytes. Files that
+/// were joined with `cat` are read one after the other.
 ///
 /// The input is read as a stream, so pipes are supported, and memory use is bounded. The reader has a large buffer;
 /// there is no need for a `BufReader`.
@@ -20,7 +22,15 @@ use super::{Alteration, CaptureError, Comments, Location, Names, Packet, banner,
 /// After damage, reading continues with the next valid record or block: see [`CaptureReader::next`].
 pub struct CaptureReader<R> {
     window: Window<R>,
-    format: Format,
+    /// Set while the current file isn't pcapng.
+    pcap: Option<Pcap>,
+    /// It lasts from one such file to the next, as it does through sections.
+    pcapng: PcapNg,
+    /// Packets that earlier snoop files have dropped.
+    earlier_drops: u64,
+    lookout: Lookout,
+    /// Reading beyond the next packet can't block.
+    pub(super) may_read_ahead: bool,
     /// The number of the last packet, or of a later block that Wireshark numbers too.
     last_number: u64,
     /// Length of the packet returned last, which is still in the window.
@@ -46,11 +56,6 @@ struct DamageCounters {
     other_bytes: u64,
 }
 
-enum Format {
-    Pcap(Pcap),
-    PcapNg(PcapNg),
-}
-
 impl<R: Read> CaptureReader<R> {
     /// Reads the file header.
     ///
@@ -60,19 +65,23 @@ impl<R: Read> CaptureReader<R> {
         let mut window = Window::new(reader);
         let io = |source| CaptureError::Io { offset: 0, source };
         banner::skip_before_header(&mut window).map_err(io)?;
-        let format = if let Some(pcap) = Pcap::open(&mut window)? {
-            Format::Pcap(pcap)
+        let (pcap, pcapng) = if let Some(pcap) = Pcap::open(&mut window)? {
+            (Some(pcap), PcapNg::default())
         } else if let Some(pcapng) = PcapNg::open(&mut window).map_err(|error| {
             // Its magic number survives conversion to UTF-8.
             diagnosis::altered_header(window.around(diagnosis::PREFIX)).map_or(error, CaptureError::Altered)
         })? {
-            Format::PcapNg(pcapng)
+            (None, pcapng)
         } else {
             return Err(diagnosis::not_a_capture(window.fill(diagnosis::PREFIX).map_err(io)?));
         };
         Ok(Self {
             window,
-            format,
+            pcap,
+            pcapng,
+            earlier_drops: 0,
+            lookout: Lookout::default(),
+            may_read_ahead: false,
             last_number: 0,
             done: 0,
             next: None,
@@ -87,18 +96,13 @@ impl<R: Read> CaptureReader<R> {
     #[must_use]
     pub(crate) fn with_names(mut self, names: Names, capture: &str) -> Self {
         names.add_capture(capture);
-        if let Format::PcapNg(pcapng) = &mut self.format {
-            pcapng.use_names(names, capture);
-        }
+        self.pcapng.use_names(names, capture);
         self
     }
 
     /// Logs its format, and from now on where it resumes after damage.
     pub(super) fn log_as(&mut self, name: &str) {
-        let format = match &self.format {
-            Format::Pcap(pcap) => pcap.format_name(),
-            Format::PcapNg(_) => "pcapng",
-        };
+        let format = self.pcap.as_ref().map_or("pcapng", Pcap::format_name);
         log::debug!("{name}: read as {format}, because of the magic number in its header");
         self.logged_name = Some(name.into());
     }
@@ -115,7 +119,7 @@ impl<R: Read> CaptureReader<R> {
 
     /// The comments on the file as a whole.
     pub fn comments(&self) -> &[String] {
-        if let Format::PcapNg(pcapng) = &self.format { &pcapng.comments } else { &[] }
+        &self.pcapng.comments
     }
 
     pub(super) fn input(&mut self) -> &mut R {
@@ -166,16 +170,16 @@ impl<R: Read> CaptureReader<R> {
         let Some(range) = next else { return Ok(None) };
         self.last_number += 1;
         self.done = range.total;
+        let is_irregular = (self.lookout.needs_a_look(self.last_number, range.time) || range.is_time_invalid)
+            && self.look_ahead(&range);
         let options_offset = self.window.offset() + range.options.start as u64;
         let place = Location::new(0, self.window.offset() + range.data.start as u64).from_interface(range.interface_id);
         let bytes = self.window.bytes();
         let data = bytes.get(range.data).unwrap_or_default();
         let options = bytes.get(range.options).unwrap_or_default();
         let mut comments = Comments::new(options, range.order, options_offset);
-        if !options.is_empty()
-            && let Format::PcapNg(pcapng) = &self.format
-        {
-            comments.process = pcapng.process(&comments);
+        if !options.is_empty() {
+            comments.process = self.pcapng.process(&comments);
         }
         Ok(Some(Packet {
             number: self.last_number,
@@ -187,7 +191,28 @@ impl<R: Read> CaptureReader<R> {
             original_length: range.original_length.max(data.len() as u32),
             secrets: &self.secrets,
             comments,
+            outlook: is_irregular.then_some(&self.lookout.outlook),
         }))
+    }
+
+    /// Prepares the outlook for the packet at the start of the window. Returns whether it has anything to show.
+    #[inline(never)]
+    fn look_ahead(&mut self, range: &PacketRange) -> bool {
+        let end = range.total + outlook::BYTES;
+        if self.may_read_ahead {
+            self.window.fill_ahead(end);
+        }
+        let bytes = self.window.bytes();
+        let peek = |bytes| {
+            let range = self.pcap.as_ref().map_or_else(|| self.pcapng.peek(bytes), |pcap| pcap.peek(bytes))?;
+            Some((range, bytes))
+        };
+        let first = bytes.get(range.total..end.min(bytes.len())).and_then(peek);
+        let following = std::iter::successors(first, |(range, bytes)| peek(bytes.get(range.total..)?));
+        let at = Position { number: self.last_number, time: range.time, end: self.offset() };
+        self.lookout.look(at, following);
+        self.lookout.outlook.has_invalid_fraction = range.is_time_invalid;
+        range.is_time_invalid || self.lookout.is_irregular(self.last_number)
     }
 
     /// Returns the time of the next packet, or None at the end: to read several captures in order of time.
@@ -208,7 +233,7 @@ impl<R: Read> CaptureReader<R> {
             self.window.consume(std::mem::take(&mut self.done));
             // Not after damage: key logs before it belong to the packet after it.
             self.secrets.clear();
-            if let Format::Pcap(pcap) = &mut self.format
+            if let Some(pcap) = &mut self.pcap
                 && let Some(next) = pcap.next_buffered(self.window.bytes())
             {
                 return Ok(Some(next));
@@ -221,13 +246,14 @@ impl<R: Read> CaptureReader<R> {
     #[inline(never)]
     fn read_next(&mut self) -> Result<Option<PacketRange>, CaptureError> {
         while !self.is_finished {
-            let next = match &mut self.format {
-                Format::Pcap(pcap) => pcap.next(&mut self.window, self.last_number + 1),
-                Format::PcapNg(pcapng) => pcapng.next(&mut self.window, &mut self.last_number, &mut self.secrets),
+            let next = match &mut self.pcap {
+                Some(pcap) => pcap.next(&mut self.window, self.last_number + 1),
+                None => self.pcapng.next(&mut self.window, &mut self.last_number, &mut self.secrets),
             };
             match next {
                 Ok(Some(next)) => return Ok(Some(next)),
-                Ok(None) => self.is_finished = true,
+                Ok(None) if self.window.bytes().is_empty() => self.is_finished = true,
+                Ok(None) => self.begin_joined_file()?,
                 Err(error) => self.recover(error)?,
             }
         }
@@ -236,6 +262,19 @@ impl<R: Read> CaptureReader<R> {
             return Err(CaptureError::More { regions: others, bytes: other_bytes });
         }
         Ok(None)
+    }
+
+    /// Goes on with the file whose header is at the start of the window.
+    #[cold]
+    fn begin_joined_file(&mut self) -> Result<(), CaptureError> {
+        if let Some(name) = &self.logged_name {
+            let offset = self.window.offset();
+            log::debug!("{name}: read as another file from byte {offset} on, because a file header starts there");
+        }
+        self.earlier_drops = self.earlier_drops.saturating_add(self.pcap.take().map_or(0, |pcap| pcap.drops()));
+        // A section header is left to the reader of pcapng.
+        self.pcap = Pcap::open(&mut self.window).inspect_err(|_| self.is_finished = true)?;
+        Ok(())
     }
 
     /// Skips damage at the start of the window. Returns it as an error unless enough were reported.
@@ -253,20 +292,19 @@ impl<R: Read> CaptureReader<R> {
             return Ok(());
         }
         let cause = if self.damage.reported == 0 { self.cause_of_damage().map_err(io)? } else { None };
-        let found = match &mut self.format {
-            Format::Pcap(pcap) => recover::find_next(&mut self.window, |bytes| pcap.is_start(bytes)),
-            Format::PcapNg(pcapng) => {
-                pcapng.skip_damage();
-                recover::find_next(&mut self.window, |bytes| pcapng.is_start(bytes))
-            }
-        };
+        self.pcapng.skip_damage();
+        let found = recover::find_next(&mut self.window, |bytes| match &self.pcap {
+            _ if pcap::starts_file(bytes) => true,
+            Some(pcap) => pcap.is_start(bytes) || pcapng::starts_section(bytes),
+            None => self.pcapng.is_start(bytes),
+        });
         let bytes = self.window.offset() - start;
         let is_found = found.map_err(|source| CaptureError::Io { offset: start + bytes, source })?;
         self.is_finished = !is_found;
         if is_found {
-            let reason = match self.format {
-                Format::Pcap(_) => "a plausible record starts there, and another one or the end of the file follows it",
-                Format::PcapNg(_) => "a block of a known type starts there, and its two lengths agree",
+            let reason = match self.pcap {
+                Some(_) => "a plausible record starts there, and another one or the end of the file follows it",
+                None => "a block of a known type starts there, and its two lengths agree",
             };
             self.log_resumption(start, reason);
         }
@@ -294,7 +332,7 @@ impl<R: Read> CaptureReader<R> {
 
     fn cause_of_damage(&mut self) -> io::Result<Option<Alteration>> {
         let bytes = self.window.fill(recover::LOOK_AHEAD)?;
-        if self.last_number == 1 && matches!(&self.format, Format::Pcap(pcap) if pcap.has_longer_headers(bytes)) {
+        if self.last_number == 1 && self.pcap.as_ref().is_some_and(|pcap| pcap.has_longer_headers(bytes)) {
             return Ok(Some(Alteration::RecordHeaders));
         }
         Ok(diagnosis::cause_of_damage(self.window.around(recover::LOOK_AHEAD)))
@@ -313,34 +351,33 @@ impl<R: Read> CaptureReader<R> {
             return false;
         }
         let bytes = self.window.bytes().get(self.done..).unwrap_or_default();
-        let needed = match &self.format {
-            Format::Pcap(pcap) => pcap.needed_for_packet(bytes),
-            Format::PcapNg(pcapng) => pcapng.needed_for_packet(bytes),
+        let needed = match &self.pcap {
+            Some(pcap) => pcap.needed_for_packet(bytes),
+            None => self.pcapng.needed_for_packet(bytes),
         };
         needed.is_some_and(|needed| bytes.len() < needed && needed <= MAX_AWAITED)
     }
 
     /// Reads what has arrived before the next packet, without waiting for more.
     pub(super) fn read_buffered(&mut self) {
-        let (Format::PcapNg(pcapng), None, false) = (&mut self.format, &self.next, self.is_finished) else { return };
+        if self.pcap.is_some() || self.next.is_some() || self.is_finished {
+            return;
+        }
         if self.done > 0 {
             self.window.consume(std::mem::take(&mut self.done));
             self.secrets.clear();
         }
-        pcapng.read_buffered(&mut self.window, &mut self.last_number, &mut self.secrets);
+        self.pcapng.read_buffered(&mut self.window, &mut self.last_number, &mut self.secrets);
     }
 
     /// The time until which the capture has gone on after the packet that was returned last, if it says so.
     pub(super) fn clock(&self) -> Option<Time> {
-        let (Format::PcapNg(pcapng), None) = (&self.format, &self.next) else { return None };
-        pcapng.clock_after(self.last_number)
+        if self.next.is_some() { None } else { self.pcapng.clock_after(self.last_number) }
     }
 
     /// Adds nanoseconds to the times in blocks without a packet.
     pub(super) fn shift_times(&mut self, shift: i64) {
-        if let Format::PcapNg(pcapng) = &mut self.format {
-            pcapng.shift = shift;
-        }
+        self.pcapng.shift = shift;
     }
 
     /// Reads once. Returns whether there were more bytes.
@@ -352,9 +389,9 @@ impl<R: Read> CaptureReader<R> {
     /// How much of the next packet hasn't been read yet. `None` until its length is known.
     pub(super) fn missing_bytes(&self) -> Option<usize> {
         let bytes = self.window.bytes().get(self.done..).unwrap_or_default();
-        let length = match &self.format {
-            Format::Pcap(pcap) => pcap.record_length(bytes),
-            Format::PcapNg(pcapng) => pcapng.packet_length(bytes),
+        let length = match &self.pcap {
+            Some(pcap) => pcap.record_length(bytes),
+            None => self.pcapng.packet_length(bytes),
         };
         Some(length?.saturating_sub(bytes.len()))
     }
@@ -366,16 +403,14 @@ impl<R: Read> CaptureReader<R> {
 
     /// Whether the format can contain key logs.
     pub fn may_have_secrets(&self) -> bool {
-        matches!(self.format, Format::PcapNg(_))
+        self.pcap.is_none()
     }
 
     /// Packets dropped during the capture by the interface or the system, as far as the file has been read. pcap files
     /// don't contain this.
     pub fn drops(&self) -> u64 {
-        match &self.format {
-            Format::Pcap(pcap) => pcap.drops(),
-            Format::PcapNg(pcapng) => pcapng.drops(),
-        }
+        let of_snoop = self.pcap.as_ref().map_or(0, Pcap::drops).saturating_add(self.earlier_drops);
+        of_snoop.saturating_add(self.pcapng.drops())
     }
 
     /// Number of bytes processed, for a progress bar.

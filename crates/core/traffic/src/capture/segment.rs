@@ -40,6 +40,13 @@ impl Segment<'_> {
     pub(crate) fn has_data(&self) -> bool {
         !self.payload.is_empty() || self.truncated > 0
     }
+
+    /// The sequence number after it. SYN and FIN take one each.
+    #[inline]
+    pub(crate) fn end(&self) -> u32 {
+        let flags = u32::from(self.syn) + u32::from(self.fin);
+        self.sequence.wrapping_add(self.payload.len() as u32).wrapping_add(self.truncated).wrapping_add(flags)
+    }
 }
 
 /// Why a packet has no TCP segment.
@@ -48,6 +55,9 @@ pub enum SkipReason {
     /// Another protocol, such as ARP, UDP or ICMP.
     #[error("not TCP")]
     NotTcp,
+    /// A tag or protocol that isn't known, and may have TCP inside.
+    #[error("unknown EtherType {0:#06x}")]
+    EtherType(u16),
     /// An encrypted or unknown tunnel, or too many nested ones.
     #[error("unsupported tunnel")]
     Tunnel,

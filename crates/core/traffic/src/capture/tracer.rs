@@ -3,6 +3,7 @@
 use etherparse::IpNumber;
 
 use super::LinkType;
+use super::tags::Tag;
 
 /// Observes each header before it is validated. The implementation for `()` compiles to nothing.
 pub(super) trait Tracer: Copy {
@@ -21,7 +22,7 @@ pub(crate) enum Header {
     Loopback,
     Nflog,
     Pktap,
-    Vlan,
+    Tag(Tag),
     Mpls,
     Pppoe,
     Ppp,

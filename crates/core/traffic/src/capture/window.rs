@@ -14,16 +14,18 @@ pub(super) struct Window<R> {
     start: usize,
     end: usize,
     offset: u64,
+    /// What reading ahead has run into. It is reported when these bytes are needed.
+    failure: Option<io::Error>,
 }
 
 impl<R: Read> Window<R> {
     pub(super) fn new(reader: R) -> Self {
-        Self { reader, buffer: vec![0; DEFAULT_SIZE], start: 0, end: 0, offset: 0 }
+        Self { reader, buffer: vec![0; DEFAULT_SIZE], start: 0, end: 0, offset: 0, failure: None }
     }
 
     /// Frees the buffer, and replaces the input. The offset stays.
     pub(super) fn release(&mut self, reader: R) {
-        *self = Self { reader, buffer: Vec::new(), start: 0, end: 0, offset: self.offset };
+        *self = Self { reader, buffer: Vec::new(), start: 0, end: 0, offset: self.offset, failure: None };
     }
 
     pub(super) fn input(&mut self) -> &mut R {
@@ -57,6 +59,13 @@ impl<R: Read> Window<R> {
         Ok(self.bytes())
     }
 
+    /// As [`Window::fill`], for bytes that aren't needed yet.
+    pub(super) fn fill_ahead(&mut self, count: usize) {
+        if self.failure.is_none() {
+            self.failure = self.fill(count).err();
+        }
+    }
+
     /// Removes up to `count` bytes from the start.
     pub(super) fn consume(&mut self, count: usize) {
         let count = count.min(self.end - self.start);
@@ -66,6 +75,9 @@ impl<R: Read> Window<R> {
 
     #[cold]
     fn read_some(&mut self, wanted: usize) -> io::Result<usize> {
+        if let Some(failure) = self.failure.take() {
+            return Err(failure);
+        }
         if self.end == self.buffer.len() {
             let kept = self.end - self.start;
             // Moves at most four times as many bytes as were consumed, even if little is consumed at a time.

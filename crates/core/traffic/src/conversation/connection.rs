@@ -667,7 +667,6 @@ impl KafkaConnection {
         let is_timed = fit.layout.side == Side::Response && !shared.only_learns_names;
         let exchange = is_timed.then(|| self.answer(shared, &frame, &fit.layout, request)).flatten();
         let is_unmatched = request.is_none() && fit.layout.side == Side::Response;
-        shared.counters.negative_latencies += u64::from(exchange.is_some_and(|exchange| exchange.latency < 0));
         if request.is_some_and(|request| request.capture != shared.origins.capture()) {
             shared.counters.mixed_latencies += 1;
         }

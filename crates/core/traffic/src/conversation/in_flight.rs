@@ -115,8 +115,8 @@ pub(super) struct InFlightRequest {
     pub(super) time: Time,
     /// The numbers of the segment with its first byte.
     pub(super) tcp: TcpNumbers,
-    /// Nanoseconds from its first to its last byte.
-    pub(super) transfer: i64,
+    /// Nanoseconds from its first to its last byte, unless the time of one of its packets is in doubt.
+    pub(super) transfer: Option<i64>,
     /// Index of the capture that the time is from.
     pub(super) capture: u16,
     pub(super) call: Call,

@@ -120,8 +120,8 @@ pub enum MessageKind {
 pub struct AnsweredRequest {
     /// Message number of the request.
     pub request: u64,
-    /// Time from the request's last byte to the response's, in nanoseconds; negative if the capture is out of order.
-    /// Unlike [`AnsweredRequest::latency`], it ends with the last captured byte of an incomplete response.
+    /// Time from the request's last byte to the response's, in nanoseconds, and at least 0. Unlike
+    /// [`AnsweredRequest::latency`], it may rest on a doubtful clock, or end with the last byte of an incomplete response.
     pub latency: i64,
     /// Whether the client asked the broker to wait.
     pub wait: Option<Wait>,
@@ -134,16 +134,16 @@ pub struct AnsweredRequest {
 }
 
 impl AnsweredRequest {
-    /// Time from the request's last byte to the response's, unless that never arrived.
+    /// Time from the request's last byte to the response's, unless that never arrived or the clock is in doubt.
     #[inline]
     pub fn latency(&self) -> Option<i64> {
-        (!self.timing.is_cut).then_some(self.latency)
+        self.timing.is_known().then_some(self.latency)
     }
 
     /// The part of the latency until the previous response on the connection.
     #[inline]
     pub fn queued(&self) -> Option<i64> {
-        (!self.timing.is_cut && !self.timing.follows_gap).then_some(self.timing.queued)
+        (self.timing.is_known() && !self.timing.follows_gap).then_some(self.timing.queued)
     }
 
     /// The part of the latency in which the broker waited by design: for data, for other members of a group, or for a quota.
@@ -160,7 +160,7 @@ impl AnsweredRequest {
 
     /// Time from the first to the last byte, of the request plus the response.
     pub fn transfer(&self) -> Option<i64> {
-        (!self.timing.is_cut).then_some(self.timing.transfer)
+        self.timing.is_known().then_some(self.timing.transfer)
     }
 
     /// TCP round trip from the capture point to the broker.

@@ -11,7 +11,7 @@ use super::shared::{Counters, MessageSink, Options, Shared};
 use super::unanswered::OpenRequests;
 use crate::capture::{
     Captures, LinkType, Load, Names, Notice, NoticeKind, Overlap, Packet, PacketCounters, PayloadCounters, Segments,
-    SkipReason, Spool, TcpOutline, UdpPorts, quoted_segment,
+    SkipReason, Spool, Tally, TcpOutline, quoted_segment, undecoded_udp_port,
 };
 use crate::decisions::DecisionLog;
 use crate::holds::earlier;
@@ -25,8 +25,8 @@ const MAX_NOTICES: usize = 1 << 16;
 pub struct MessageReader<'p, S: ?Sized> {
     packets: PacketCounters,
     payloads: PayloadCounters,
-    /// They are only counted until the first message, because they explain why there is none.
-    udp_ports: UdpPorts,
+    udp_ports: Tally,
+    ether_types: Tally,
     /// For each capture, whether it is a slice.
     pub(crate) are_slices: Vec<bool>,
     segments: Segments,
@@ -57,7 +57,8 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         Self {
             packets: PacketCounters::default(),
             payloads: PayloadCounters::default(),
-            udp_ports: UdpPorts::default(),
+            udp_ports: Tally::default(),
+            ether_types: Tally::default(),
             are_slices: Vec::new(),
             segments,
             is_watching: false,
@@ -312,9 +313,12 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
 
     /// Packet counts.
     pub fn packets(&self) -> PacketCounters {
-        let has_messages = self.counters().messages > 0;
-        let busiest_udp_port = if has_messages { None } else { self.udp_ports.busiest };
-        PacketCounters { lost_fragments: self.segments.lost_fragments(), busiest_udp_port, ..self.packets }
+        PacketCounters {
+            lost_fragments: self.segments.lost_fragments(),
+            busiest_udp_port: self.udp_ports.busiest,
+            busiest_ether_type: self.ether_types.busiest,
+            ..self.packets
+        }
     }
 
     /// Counts of empty and cut packets.
@@ -360,22 +364,28 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
 
 impl DynamicReader<'_, '_> {
     fn process(&mut self, packet: &Packet<'_>) {
-        let shared = self.shared();
-        shared.set_time(packet.time);
+        let mut outcome = self.segments.segment(packet);
+        let mut time = packet.time;
+        if let (Some(outlook), Ok(segment)) = (packet.outlook, &mut outcome) {
+            time = self.reassembler.estimate_time(segment, outlook);
+            segment.time = time;
+        }
+        let tls_stage = self.streams.sink_mut();
+        let shared = &mut tls_stage.sink_mut().shared;
+        shared.set_time(time);
         for comment in packet.comments.clone() {
             shared.comment(packet.number, &comment);
         }
         if !packet.secrets.is_empty() {
-            self.learn(packet.secrets);
+            tls_stage.learn(packet.secrets);
         }
-        if self.reassembler.spans().packet(packet.place.capture, packet.time) {
-            self.shared().order.legs.begin_capture();
+        if self.reassembler.spans().packet(packet.place.capture, time) {
+            tls_stage.sink_mut().shared.order.legs.begin_capture();
         }
-        let outcome = self.segments.segment(packet);
         self.packets.count(&outcome);
         if let Ok(segment) = &outcome {
             if segment.truncated > 0 {
-                self.payloads.count_incomplete(packet, &self.are_slices);
+                self.payloads.count_cut(packet, &self.are_slices);
             } else {
                 self.payloads.empty += u64::from(segment.payload.is_empty());
             }
@@ -386,7 +396,7 @@ impl DynamicReader<'_, '_> {
             let is_opening = segment.syn && segment.acknowledgment.is_none();
             if is_opening {
                 let names = &self.streams.sink().sink().shared.names;
-                names.local_clients().open(segment.source, segment.destination, packet.time);
+                names.local_clients().open(segment.source, segment.destination, time);
             }
             if is_opening && TcpOutline::of(packet).is_some_and(|outline| outline.is_generated()) {
                 self.streams.sink_mut().sink_mut().expect_broker(segment.destination);
@@ -396,16 +406,18 @@ impl DynamicReader<'_, '_> {
             if let Some(quoted) = quoted_segment(packet) {
                 self.reassembler.count_quoted(&quoted);
             }
-            if self.streams.sink().sink().counters().messages == 0 {
-                self.udp_ports.count(packet);
+            if let Some(port) = undecoded_udp_port(packet) {
+                self.udp_ports.count(port);
             }
             if self.is_watching && self.notices.len() < MAX_NOTICES {
                 self.notices.extend(Notice::of(packet));
             }
         } else if let Err(SkipReason::LinkType(link)) = outcome {
             self.packets.first_unknown_link.get_or_insert(LinkType(link));
-        } else if outcome == Err(SkipReason::InvalidHeaders) {
-            self.payloads.count_incomplete(packet, &self.are_slices);
+        } else if let Err(SkipReason::EtherType(ether_type)) = outcome {
+            self.ether_types.count(ether_type);
+        } else if outcome == Err(SkipReason::InvalidHeaders) && packet.truncated() > 0 {
+            self.payloads.count_cut(packet, &self.are_slices);
         }
         if self.is_tracing {
             let segment = outcome.as_ref().ok().map(|segment| (segment, self.reassembler.trace(segment)));
@@ -416,7 +428,7 @@ impl DynamicReader<'_, '_> {
             }
             self.pass_traces_on();
         }
-        self.tls_stage().tick(packet.time);
+        self.tls_stage().tick(time);
         if self.shared().order.is_enabled {
             self.release_in_order();
         }

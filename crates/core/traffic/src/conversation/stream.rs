@@ -30,6 +30,8 @@ pub struct Chunk {
     pub packet: u64,
     /// Packet time.
     pub time: Time,
+    /// See [`Origin::is_untimed`]. This only serves to measure exchanges, so an index needn't keep it.
+    pub is_untimed: bool,
     /// Position of the first byte in the capture.
     pub place: Location,
     /// Number of the TLS record that contained them, from 1 in its direction; 0 without TLS.
@@ -48,12 +50,13 @@ pub fn is_placeholder(chunks: &[Chunk]) -> bool {
 
 impl Chunk {
     pub(super) fn new(origin: Origin, length: usize) -> Self {
-        let Origin { packet, time, offset, place, record, tcp } = origin;
+        let Origin { packet, time, is_untimed, offset, place, record, tcp } = origin;
         Self {
             start: offset,
             end: offset + length as u64,
             packet,
             time,
+            is_untimed,
             place,
             tls_record: record,
             follows_gap: false,
@@ -63,8 +66,8 @@ impl Chunk {
 
     /// Where its bytes came from.
     pub(super) fn origin(self) -> Origin {
-        let Self { start, packet, time, place, tls_record, tcp, .. } = self;
-        Origin { packet, time, offset: start, place, record: tls_record, tcp }
+        let Self { start, packet, time, is_untimed, place, tls_record, tcp, .. } = self;
+        Origin { packet, time, is_untimed, offset: start, place, record: tls_record, tcp }
     }
 
     /// The part between two stream offsets.
@@ -84,10 +87,17 @@ pub(super) struct Origins {
 }
 
 impl Origins {
-    /// Nanoseconds from the first byte to the last one, at `end`.
+    /// Nanoseconds from the first byte to the last one, at `end`. `None` if the time of a packet is in doubt, or if the
+    /// clock was set back on the way.
     #[inline]
-    pub(super) fn transfer(&self, end: Time) -> i64 {
-        self.chunks.iter().map(|chunk| end.since(chunk.time)).max().unwrap_or(0)
+    pub(super) fn transfer(&self, end: Time) -> Option<i64> {
+        /// The packets of several interfaces aren't written in the order of their times.
+        const MAX_JITTER: i64 = 100 * Time::MILLISECOND;
+        let steps_back = |[one, next]: &[Chunk; 2]| one.packet < next.packet && one.time.since(next.time) > MAX_JITTER;
+        if self.chunks.array_windows().any(steps_back) {
+            return None;
+        }
+        self.chunks.iter().try_fold(0, |longest, chunk| (!chunk.is_untimed).then(|| end.since(chunk.time).max(longest)))
     }
 
     /// Drops the origins of the bytes from a stream offset on.

@@ -40,6 +40,8 @@ impl Wait {
 pub struct Timing {
     /// The rest of the response never arrived, so none of its times are known.
     pub is_cut: bool,
+    /// The clock of the capture is contradicted during the exchange, so none of its times are known either.
+    pub is_untimed: bool,
     /// Earlier responses may be missing from the capture, so the parts of the latency aren't known.
     pub follows_gap: bool,
     /// Time until the previous response on the connection: brokers handle one request of a connection at a time.
@@ -62,6 +64,7 @@ impl Timing {
     /// All parts are 0.
     pub const NONE: Self = Self {
         is_cut: false,
+        is_untimed: false,
         follows_gap: false,
         queued: 0,
         previous: None,
@@ -72,6 +75,12 @@ impl Timing {
         round_trip: None,
     };
 
+    /// Whether the latency is known.
+    #[inline]
+    pub fn is_known(&self) -> bool {
+        !self.is_cut && !self.is_untimed
+    }
+
     /// The time that the broker waited for data or for other members of a group.
     #[inline]
     pub fn polled(&self) -> i64 {
@@ -81,7 +90,7 @@ impl Timing {
     /// The part of a latency that is neither queued nor waited.
     #[inline]
     pub fn delay(&self, latency: i64) -> Option<i64> {
-        (!self.is_cut && !self.follows_gap).then(|| latency - self.queued - self.waited)
+        (self.is_known() && !self.follows_gap).then(|| latency - self.queued - self.waited)
     }
 }
 

@@ -23,7 +23,7 @@ pub(super) struct UnawaitedRequest {
     pub(super) index: u64,
     pub(super) time: Time,
     pub(super) tcp: TcpNumbers,
-    pub(super) transfer: i64,
+    pub(super) transfer: Option<i64>,
     pub(super) capture: u16,
     pub(super) version: i16,
     pub(super) correlation: i32,

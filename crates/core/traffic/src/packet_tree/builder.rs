@@ -9,7 +9,7 @@ use std::ops::Range;
 use compact_str::CompactString;
 use kafkascope_base::units::byte_count;
 
-use super::spec::{Format, Spec};
+use super::spec::{Format, Spec, Summary};
 use super::{Kind, Layer, Node};
 use crate::capture::ByteOrder;
 
@@ -21,10 +21,6 @@ const USUAL_NODES: usize = 96;
 const USUAL_TEXT: usize = 128;
 /// The most values of one field in a summary.
 const MAX_LISTED: usize = 6;
-
-/// The parts of a group's summary: a text, and the field or name of the nodes whose values follow it. A part without values
-/// is left out.
-pub(super) type Summary = &'static [(&'static str, &'static str)];
 
 pub(super) struct Builder<'a> {
     data: &'a [u8],

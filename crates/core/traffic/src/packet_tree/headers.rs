@@ -35,7 +35,7 @@ pub(super) fn read(b: &mut Builder<'_>, link: LinkType) {
         Some(SkipReason::InvalidHeaders) if b.nodes.iter().all(|node| node.kind != Kind::Fault) => {
             b.fault("Headers", "invalid, so the packet is skipped".into());
         }
-        Some(reason @ (SkipReason::LinkType(_) | SkipReason::Tunnel)) => {
+        Some(reason @ (SkipReason::LinkType(_) | SkipReason::Tunnel | SkipReason::EtherType(_))) => {
             b.derived("Not decoded", "", reason.to_string());
         }
         _ => {}
@@ -66,7 +66,14 @@ fn read_header(b: &mut Builder<'_>, header: Header, is_followed: bool) -> Option
         Header::Loopback => ("Loopback", "null", Link, links::loopback),
         Header::Nflog => ("NFLOG", "nflog", Link, links::nflog),
         Header::Pktap => ("PKTAP", "pktap", Link, links::pktap),
-        Header::Vlan => ("VLAN", "vlan", Link, links::vlan),
+        Header::Tag(tag) => {
+            let layout = tag.layout();
+            (b.layer, b.order) = (Link, ByteOrder::Big);
+            return b.group(layout.name, layout.field, |b| {
+                b.summary = layout.summary;
+                b.fields(layout.fields)
+            });
+        }
         Header::Mpls => ("MPLS", "mpls", Link, tunnels::mpls),
         Header::Pppoe => ("PPPoE", "pppoes", Link, tunnels::pppoe),
         Header::Ppp => ("PPP", "ppp", Link, tunnels::ppp),

@@ -1,48 +1,17 @@
-//! The headers of link types, and VLAN tags.
+//! The headers of link types.
 //!
-//! References: the link-layer header types of tcpdump.org, IEEE 802.3 and 802.1Q.
+//! References: the link-layer header types of tcpdump.org, IEEE 802.3.
 
 use super::builder::Builder;
 use super::spec::Format::{Bytes, Decimal, Hex, Mac, Size, Terminated};
-use super::spec::{Spec, bits, field, flag, packed};
+use super::spec::{Spec, ether_type, field};
 use crate::capture::ByteOrder;
-
-const ETHER_TYPES: &[(u16, &str)] = &[
-    (0x0800, "IPv4"),
-    (0x0806, "ARP"),
-    (0x22eb, "ERSPAN III"),
-    (0x6558, "Ethernet"),
-    (0x8100, "VLAN"),
-    (0x86dd, "IPv6"),
-    (0x8847, "MPLS"),
-    (0x8848, "MPLS multicast"),
-    (0x8863, "PPPoE discovery"),
-    (0x8864, "PPPoE"),
-    (0x88a8, "service VLAN"),
-    (0x88be, "ERSPAN"),
-    (0x88cc, "LLDP"),
-    (0x9100, "QinQ"),
-];
-
-pub(super) const fn ether_type(wireshark: &'static str) -> Spec {
-    field("Type", wireshark, 2, Hex).named(ETHER_TYPES)
-}
 
 pub(super) fn ethernet(b: &mut Builder<'_>) -> Option<()> {
     b.summary = &[("", "eth.src"), (" → ", "eth.dst"), (", ", "eth.type")];
     b.fields(&[field("Destination", "eth.dst", 6, Mac), field("Source", "eth.src", 6, Mac)])?;
     let is_length = b.rest().first_chunk().is_some_and(|number| matches!(u16::from_be_bytes(*number), 1..=1500));
     b.fields(&[if is_length { field("Length", "eth.len", 2, Size(1)) } else { ether_type("eth.type") }])
-}
-
-pub(super) fn vlan(b: &mut Builder<'_>) -> Option<()> {
-    const TAG: &[Spec] = &[
-        bits("Priority", "vlan.priority", 0xe000, Decimal),
-        flag("Drop eligible", "vlan.dei", 0x1000),
-        bits("ID", "vlan.id", 0x0fff, Decimal),
-    ];
-    b.summary = &[("ID ", "vlan.id")];
-    b.fields(&[packed("Tag", "", 2, TAG), ether_type("vlan.etype")])
 }
 
 pub(super) fn loopback(b: &mut Builder<'_>) -> Option<()> {

@@ -1,7 +1,7 @@
 //! The options of IPv4, IPv6 and TCP: a kind, a length unless the option is a single byte, and data.
 
-use super::builder::{Builder, Summary};
-use super::spec::Spec;
+use super::builder::Builder;
+use super::spec::{Spec, Summary};
 
 const BLOCK: &str = "Block";
 /// The summary of an option whose fields repeat, as the edges of SACK do.

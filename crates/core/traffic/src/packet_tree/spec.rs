@@ -6,14 +6,18 @@ use std::net::Ipv6Addr;
 use kafkascope_base::text::{display_text, hex_digit, write_hex};
 use kafkascope_base::units::{integer, write_byte_count};
 
+/// The parts of a group's summary: a text, and the field or name of the nodes whose values follow it. A part without values
+/// is left out.
+pub(crate) type Summary = &'static [(&'static str, &'static str)];
+
 /// A field, or some of its bits.
 #[derive(Clone, Copy)]
-pub(super) struct Spec {
+pub(crate) struct Spec {
     pub(super) name: &'static str,
     /// Wireshark's name.
     pub(super) field: &'static str,
     /// In bytes.
-    pub(super) length: usize,
+    pub(crate) length: usize,
     /// The bits that make up the value.
     pub(super) mask: u64,
     pub(super) format: Format,
@@ -22,7 +26,7 @@ pub(super) struct Spec {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Format {
+pub(crate) enum Format {
     Decimal,
     Hex,
     /// A length, with the size of its unit in bytes.
@@ -51,22 +55,48 @@ enum Names {
     Function(fn(u64) -> Option<&'static str>),
 }
 
-pub(super) const fn field(name: &'static str, field: &'static str, length: usize, format: Format) -> Spec {
+pub(crate) const fn field(name: &'static str, field: &'static str, length: usize, format: Format) -> Spec {
     let mask = if length >= 8 { u64::MAX } else { (1 << (8 * length)) - 1 };
     Spec { name, field, length, mask, format, bits: &[], names: Names::Table(&[]) }
 }
 
-pub(super) const fn bits(name: &'static str, wireshark: &'static str, mask: u64, format: Format) -> Spec {
+pub(crate) const fn bits(name: &'static str, wireshark: &'static str, mask: u64, format: Format) -> Spec {
     field(name, wireshark, 0, format).masked(mask)
 }
 
-pub(super) const fn flag(name: &'static str, field: &'static str, mask: u64) -> Spec {
+pub(crate) const fn flag(name: &'static str, field: &'static str, mask: u64) -> Spec {
     bits(name, field, mask, Format::Flag)
 }
 
 /// A field that consists of bits.
-pub(super) const fn packed(name: &'static str, wireshark: &'static str, length: usize, bits: &'static [Spec]) -> Spec {
+pub(crate) const fn packed(name: &'static str, wireshark: &'static str, length: usize, bits: &'static [Spec]) -> Spec {
     Spec { bits, ..field(name, wireshark, length, Format::Flags) }
+}
+
+const ETHER_TYPES: &[(u16, &str)] = &[
+    (0x0800, "IPv4"),
+    (0x0806, "ARP"),
+    (0x22eb, "ERSPAN III"),
+    (0x6558, "Ethernet"),
+    (0x8100, "VLAN"),
+    (0x86dd, "IPv6"),
+    (0x8847, "MPLS"),
+    (0x8848, "MPLS multicast"),
+    (0x8863, "PPPoE discovery"),
+    (0x8864, "PPPoE"),
+    (0x88a8, "service VLAN"),
+    (0x88be, "ERSPAN"),
+    (0x88cc, "LLDP"),
+    (0x88e5, "MACsec"),
+    (0x88e7, "802.1ah"),
+    (0x8903, "FabricPath"),
+    (0x8926, "VN-Tag"),
+    (0x8988, "Cisco time tag"),
+    (0x9100, "QinQ"),
+];
+
+pub(crate) const fn ether_type(wireshark: &'static str) -> Spec {
+    field("Type", wireshark, 2, Format::Hex).named(ETHER_TYPES)
 }
 
 impl Spec {

@@ -14,6 +14,45 @@ fn samples() -> impl Iterator<Item = (LinkType, &'static str, Vec<u8>)> {
     })
 }
 
+/// Frames with drawn tags of all kinds, each with the names of its headers from the first tag to the last.
+fn tagged_frames(random: &mut fastrand::Rng) -> Vec<(Vec<&'static str>, Vec<u8>)> {
+    const ADDRESSES: [u8; 12] = [2; 12];
+    let plain = sample("eth:ip:tcp", 3);
+    let draw = |_| {
+        // From an `EtherType` on.
+        let (mut names, mut rest) = (Vec::new(), plain[12..].to_vec());
+        for _ in 0..random.usize(1..5) {
+            let bits: [u8; 6] = std::array::from_fn(|_| random.u8(..));
+            let length = (6 + rest.len() as u16).to_be_bytes();
+            let (added, header): (&[&str], _) = match random.u8(..6) {
+                0 => (&["VLAN"], [&[0x81, 0x00], &bits[..2]].concat()),
+                1 => (&["VN-Tag"], [&[0x89, 0x26], &bits[..4]].concat()),
+                2 => (&["Cisco time tag"], [&[0x89, 0x88], &bits[..]].concat()),
+                3 => (&["LLC/SNAP"], [&length[..], &[0xaa, 0xaa, 3, 0, 0, 0]].concat()),
+                4 => (&["FabricPath", "Ethernet"], [&[0x89, 0x03], &bits[..2], &ADDRESSES].concat()),
+                _ => (&["802.1ah", "Ethernet"], [&[0x88, 0xe7], &bits[..4], &ADDRESSES].concat()),
+            };
+            (names, rest) = ([added, &names].concat(), [header, rest].concat());
+        }
+        (names, [&ADDRESSES[..], &rest].concat())
+    };
+    (0..60).map(draw).collect()
+}
+
+#[test]
+fn any_stack_of_tags_leads_to_the_payload() {
+    let plain = sample("eth:ip:tcp", 3);
+    for (names, data) in tagged_frames(&mut fastrand::Rng::with_seed(1)) {
+        let tree = dissect(LinkType::ETHERNET, &data, data.len());
+        let headers = tree.nodes.iter().filter(|node| node.depth == 1 && node.kind == Kind::Group);
+        let headers: Vec<&str> = headers.map(|node| &*node.name).collect();
+        assert_eq!(headers, [&["Ethernet"], &names[..], &["IPv4", "TCP"]].concat());
+        assert_eq!(faults(&tree), [""; 0], "{names:?}");
+        let payload = tree.tcp_payload().unwrap();
+        assert!(plain.ends_with(&data[payload.start as usize..]) && payload.len() == 14, "{names:?}");
+    }
+}
+
 fn sample(protocols: &str, index: usize) -> Vec<u8> {
     samples().filter(|sample| sample.1 == protocols).nth(index).unwrap().2
 }
@@ -163,7 +202,8 @@ fn long_packets_have_limited_trees() {
 #[test]
 fn damaged_packets_are_covered_and_agree_with_the_reader() {
     let mut random = fastrand::Rng::with_seed(62);
-    for (link, _, sample) in samples() {
+    let tagged = tagged_frames(&mut random).into_iter().map(|(_, data)| (LinkType::ETHERNET, "", data));
+    for (link, _, sample) in samples().chain(tagged) {
         for round in 0..150 {
             let mut data = sample.clone();
             for _ in 0..round % 4 {

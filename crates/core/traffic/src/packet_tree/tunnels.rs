@@ -4,9 +4,8 @@
 //! draft-foschiano-erspan (ERSPAN).
 
 use super::builder::Builder;
-use super::links::ether_type;
 use super::spec::Format::{Bytes, Decimal, Hex, Secret, Size};
-use super::spec::{Spec, bits, field, flag, packed};
+use super::spec::{Spec, bits, ether_type, field, flag, packed};
 
 pub(super) fn mpls(b: &mut Builder<'_>) -> Option<()> {
     const ENTRY: &[Spec] = &[

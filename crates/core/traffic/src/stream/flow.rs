@@ -3,6 +3,8 @@
 
 mod alerts;
 mod attempt;
+mod clocks;
+mod identity;
 mod subflow;
 
 use std::cmp::Reverse;
@@ -13,6 +15,8 @@ use kafkascope_base::time::Time;
 
 use self::alerts::LastAlert;
 use self::attempt::Attempt;
+use self::clocks::{Clocks, Verdict};
+pub(super) use self::clocks::{Skew, is_after};
 use self::subflow::Subflow;
 use super::half::{HalfConnection, Payload, Undelivered};
 use super::output::{ConnectionNotifier, Output};
@@ -22,7 +26,7 @@ use super::transport::{MIN_TIMEOUT, Watch};
 use super::{
     Anchor, Close, Connection, ConnectionId, Direction, End, FirstClose, GapCause, Silence, StreamSink, Transport,
 };
-use crate::capture::{Segment, StreamNumbers};
+use crate::capture::{Network, Segment, StreamNumbers};
 use crate::decisions::DecisionLog;
 
 /// A connection is closed this many packets after a RST.
@@ -34,7 +38,7 @@ pub(super) struct Key {
     // Plain numbers are much faster to copy, compare and hash than socket addresses.
     low: u128,
     high: u128,
-    /// Both ports and the IP version.
+    /// Both ports, the IP version, and which of the connections with these endpoints it is.
     ports: u64,
 }
 
@@ -77,6 +81,12 @@ impl Key {
         let ports = u64::from(is_ipv6) << 32 | u64::from(low_port) << 16 | u64::from(high_port);
         (Self { low, high, ports }, sender)
     }
+
+    /// The key of another connection with the same endpoints. The first one has 0.
+    pub(super) fn of_twin(self, twin: u8) -> Self {
+        const SHIFT: u32 = 40;
+        Self { ports: self.ports & ((1 << SHIFT) - 1) | u64::from(twin) << SHIFT, ..self }
+    }
 }
 
 /// One connection.
@@ -93,6 +103,9 @@ pub(super) struct Flow {
     subflow: Option<Box<Subflow>>,
     reset: Option<Reset>,
     alert: Option<LastAlert>,
+    pub(super) clocks: Clocks,
+    /// Where the first segment of each side was captured, the low one first.
+    networks: [Option<Network>; 2],
     is_waiting: bool,
     is_closed: bool,
     /// There was a packet since the eviction clock last reset this.
@@ -151,6 +164,25 @@ struct Reset {
     time: Time,
     sender: Endpoint,
     sequence: u32,
+    acknowledgment: Option<u32>,
+}
+
+/// A FIN or RST, with the number of packets before it.
+#[derive(Clone, Copy)]
+struct Closing {
+    packets: u64,
+    time: Time,
+    sender: Endpoint,
+    /// The sequence number of a FIN.
+    fin: Option<u32>,
+    acknowledgment: Option<u32>,
+}
+
+impl Closing {
+    /// Whether it acknowledges the FIN of the other side.
+    fn answers(&self, other: &Self) -> bool {
+        self.sender != other.sender && self.acknowledgment.zip(other.fin).is_some_and(|(next, fin)| is_after(next, fin))
+    }
 }
 
 impl Flow {
@@ -185,6 +217,8 @@ impl Flow {
             is_waiting: false,
             is_closed: false,
             alert: None,
+            clocks: Clocks::default(),
+            networks: [None; 2],
             is_recent: true,
         }
     }
@@ -300,40 +334,6 @@ impl Flow {
         undelivered
     }
 
-    /// Whether a segment starts another connection on the same ports.
-    #[inline(always)]
-    pub(super) fn is_replaced_by(&self, side: Endpoint, segment: &Segment<'_>) -> bool {
-        let (half, peer) = match side {
-            Endpoint::Low => (&self.halves.low, &self.halves.high),
-            Endpoint::High => (&self.halves.high, &self.halves.low),
-        };
-        if self.is_abandoned(segment.time) {
-            return !segment.rst && (segment.syn || segment.has_data());
-        }
-        if segment.syn {
-            if !half.is_started_by(segment.sequence.wrapping_add(1)) {
-                return !self.is_other_answer(side, segment);
-            }
-            return half.is_unknown()
-                && match segment.acknowledgment {
-                    // Answers another SYN.
-                    Some(acknowledgment) => !peer.is_near(acknowledgment),
-                    // A SYN from a side whose own was not captured.
-                    None => self.is_closed || self.notifier.is_open(),
-                };
-        }
-        // The SYN of the next connection may be missing. Its data is far from the end of this one. If a sender
-        // continues after a RST, the RST was forged.
-        let continues = || self.continues_after_reset(side, segment.sequence) && half.is_next(segment.sequence);
-        self.is_closed && segment.has_data() && (!half.is_near(segment.sequence) || continues())
-    }
-
-    /// Whether a sender continues after its own RST.
-    fn continues_after_reset(&self, side: Endpoint, sequence: u32) -> bool {
-        let is_after = |reset: Reset| sequence.wrapping_sub(reset.sequence).cast_signed() >= 0;
-        self.reset.is_some_and(|reset| reset.sender == side && is_after(reset))
-    }
-
     /// Processes a segment of this connection.
     #[inline]
     pub(super) fn push<S: StreamSink + ?Sized>(
@@ -354,7 +354,12 @@ impl Flow {
         if self.witnesses[0] != segment.place.capture {
             self.enter_capture(side, segment, out);
         }
-        LastAlert::update(&mut self.alert, side, segment);
+        LastAlert::update(&mut self.alert, side, segment, self.notifier.last_untimed.is_some());
+        match self.clocks.check(side, segment) {
+            Verdict::Sound => {}
+            Verdict::Doubtful => self.doubt_time(segment.packet),
+            Verdict::Contradicted => self.note_contradiction(segment.packet, out),
+        }
         let is_report_due = out.watcher.is_enabled && self.watch(side, segment, out);
         let direction = self.direction(side);
         let (half, peer) = self.halves.of(side);
@@ -370,6 +375,24 @@ impl Flow {
         }
         if is_report_due {
             self.report(self.first_close(), false, out);
+        }
+    }
+
+    /// Says that no duration may be measured from or to a packet.
+    pub(super) fn doubt_time(&mut self, packet: u64) {
+        self.notifier.last_untimed = Some(packet);
+    }
+
+    #[cold]
+    fn note_contradiction<S: ?Sized>(&mut self, packet: u64, out: &mut Output<'_, S>) {
+        let is_known = self.notifier.last_untimed == Some(packet);
+        self.doubt_time(packet);
+        match self.clocks.skew() {
+            Some(skew) => {
+                out.counters.direction_skew = out.counters.direction_skew.max(skew.lead.unsigned_abs());
+                out.watcher.skew = Some(skew);
+            }
+            None => out.counters.contradicted_timestamps += u64::from(!is_known),
         }
     }
 
@@ -400,6 +423,9 @@ impl Flow {
         let is_one_way = self.is_one_way();
         if let Some(watch) = &mut self.notifier.watch {
             let mut transport = watch.report(&self.notifier.connection, is_initiator_low, closed, out.time);
+            if self.clocks.was_skewed {
+                transport.forget_times();
+            }
             if is_one_way {
                 transport.forget_acknowledgments();
             }
@@ -596,13 +622,25 @@ impl Flow {
     }
 
     fn first_close(&self) -> Option<FirstClose> {
-        let fin =
-            |half: &HalfConnection, sender| half.fin_arrival().map(|(packets, time)| (packets, time, sender, false));
-        let reset = self.reset.map(|reset| (reset.packets, reset.time, reset.sender, true));
-        let all = [fin(&self.halves.low, Endpoint::Low), fin(&self.halves.high, Endpoint::High), reset];
-        let (_, time, sender, is_reset) = all.into_iter().flatten().min_by_key(|(packets, ..)| *packets)?;
-        let closer = self.alert.and_then(|alert| alert.sender_before(time)).unwrap_or(sender);
-        Some(FirstClose { by: self.direction(closer), time, is_reset: is_reset && closer == sender })
+        let fins = [Endpoint::Low, Endpoint::High].map(|sender| {
+            let (packets, time, tcp) = self.halves.get(sender).fin_arrival()?;
+            Some(Closing { packets, time, sender, fin: Some(tcp.sequence), acknowledgment: Some(tcp.acknowledgment) })
+        });
+        let reset = self.reset.map(|Reset { packets, time, sender, acknowledgment, .. }| Closing {
+            packets,
+            time,
+            sender,
+            fin: None,
+            acknowledgment,
+        });
+        let all = fins.into_iter().chain([reset]).flatten();
+        // The order of the packets only decides if neither has acknowledged the other.
+        let first = all.clone().min_by_key(|one| (all.clone().any(|other| one.answers(&other)), one.packets))?;
+        let is_skewed = self.notifier.last_untimed.is_some();
+        let alert = self.alert.filter(|alert| alert.has_led_to(first.time, first.acknowledgment, is_skewed));
+        let closer = alert.map_or(first.sender, |alert| alert.sender);
+        let is_reset = first.fin.is_none() && closer == first.sender;
+        Some(FirstClose { by: self.direction(closer), time: first.time, is_reset })
     }
 
     fn apply<S: StreamSink + ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &mut Output<'_, S>) {
@@ -621,7 +659,8 @@ impl Flow {
             // Any payload is an error message, not a part of the stream (RFC 9293, section 3.5.3). A RST with an old
             // sequence number was ignored or forged (RFC 5961, section 3.2).
             if half.is_near(sequence) && !half.is_old(sequence) && self.reset.is_none() {
-                self.reset = Some(Reset { packets, time: segment.time, sender: side, sequence });
+                let acknowledgment = segment.acknowledgment;
+                self.reset = Some(Reset { packets, time: segment.time, sender: side, sequence, acknowledgment });
             }
             return;
         }
@@ -646,7 +685,7 @@ impl Flow {
         // If the SYN was sent again, it isn't known which one is answered. Copies in the capture come sooner.
         let Attempt { syns, last_syn, .. } = self.attempt;
         let is_sent_once = syns > 0 && last_syn.since(self.notifier.connection.opened) < MIN_TIMEOUT;
-        if is_answer && is_sent_once && self.packets == syns + 1 {
+        if is_answer && is_sent_once && self.packets == syns + 1 && self.notifier.last_untimed.is_none() {
             let connection = &mut self.notifier.connection;
             // Generated handshakes take no time.
             connection.round_trip = Some(segment.time.since(connection.opened)).filter(|time| *time > 0);

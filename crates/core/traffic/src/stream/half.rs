@@ -86,6 +86,7 @@ enum Start {
 #[derive(Clone, Copy, Debug)]
 struct Fin {
     position: u64,
+    acknowledgment: u32,
     arrival: Arrival,
 }
 
@@ -243,6 +244,12 @@ impl HalfConnection {
         self.is_unknown() || self.position(sequence).is_some()
     }
 
+    /// How far a sequence number is from the expected one, if that is known.
+    pub(super) fn distance(&self, sequence: u32) -> Option<u32> {
+        let expected = if self.is_unknown() { self.first_seen? } else { self.expected() };
+        Some(sequence.wrapping_sub(expected).cast_signed().unsigned_abs())
+    }
+
     /// Whether a SYN whose data starts at `sequence` belongs to this stream.
     pub(super) fn is_started_by(&self, sequence: u32) -> bool {
         match self.start {
@@ -295,8 +302,8 @@ impl HalfConnection {
     pub(super) fn deliver_next<S: StreamSink + ?Sized>(&mut self, payload: Payload<'_>, out: &mut StreamOutput<'_, S>) {
         let Payload { bytes, place, acknowledgment, .. } = payload;
         let tcp = TcpNumbers { sequence: self.expected(), acknowledgment };
-        let origin =
-            Origin { packet: out.packet, time: out.time, offset: self.next - self.base, place, record: 0, tcp };
+        let (packet, time, is_untimed) = (out.packet, out.time, out.is_untimed(out.packet));
+        let origin = Origin { packet, time, is_untimed, offset: self.next - self.base, place, record: 0, tcp };
         self.next += bytes.len() as u64;
         out.data(bytes, origin);
     }
@@ -331,7 +338,8 @@ impl HalfConnection {
             self.discard_before(self.next.cast_signed(), sequence, payload.bytes.len() as u64, out);
         }
         if fin && self.fin().is_none() && position + length >= self.next {
-            self.early().fin = Some(Fin { position: position + length, arrival: out.arrival() });
+            let (acknowledgment, arrival) = (payload.acknowledgment, out.arrival());
+            self.early().fin = Some(Fin { position: position + length, acknowledgment, arrival });
         }
         if length == 0 {
             return;
@@ -475,9 +483,10 @@ impl HalfConnection {
         self.early.as_ref().map_or(0, |early| early.buffered_bytes)
     }
 
-    /// Number of packets of the connection at the arrival of the FIN, and its time.
-    pub(super) fn fin_arrival(&self) -> Option<(u64, Time)> {
-        self.fin().map(|fin| (fin.arrival.packets, fin.arrival.time))
+    /// Number of packets of the connection at the arrival of the FIN, its time, and its numbers.
+    pub(super) fn fin_arrival(&self) -> Option<(u64, Time, TcpNumbers)> {
+        let Fin { position, acknowledgment, arrival } = self.fin()?;
+        Some((arrival.packets, arrival.time, TcpNumbers { sequence: self.sequence_at(position), acknowledgment }))
     }
 
     /// Whether the sender sent data.
@@ -653,7 +662,8 @@ impl HalfConnection {
         self.early.take_if(|early| early.segments.is_empty() && early.fin.is_none() && early.stray.is_none());
         let Arrival { packet, time, .. } = segment.arrival;
         let tcp = TcpNumbers { sequence: self.expected(), acknowledgment: segment.acknowledgment };
-        let origin = Origin { packet, time, offset: self.next - self.base, place: segment.place, record: 0, tcp };
+        let (offset, is_untimed) = (self.next - self.base, out.is_untimed(packet));
+        let origin = Origin { packet, time, is_untimed, offset, place: segment.place, record: 0, tcp };
         self.next += segment.bytes.len() as u64;
         out.data(&segment.bytes, origin);
         self.skip_to(self.next + u64::from(segment.truncated), GapCause::Truncated, out);

@@ -53,4 +53,10 @@ pub struct Counters {
     pub translated_late: u64,
     /// Segments that were dropped because their stream, which has no SYN, had already started with later data.
     pub before_start: u64,
+    /// Single segments that are stamped in the wrong order with the other side's.
+    pub contradicted_timestamps: u64,
+    /// Segments whose fraction of a second is out of range, or has the wrong unit.
+    pub invalid_timestamps: u64,
+    /// The largest difference between the clocks of two directions, in nanoseconds.
+    pub direction_skew: u64,
 }

@@ -56,6 +56,8 @@ pub(super) struct ConnectionNotifier {
     /// The sink ignores the rest of the connection.
     is_refused: bool,
     pub(super) watch: Option<Box<Watch>>,
+    /// The last packet whose time is in doubt.
+    pub(super) last_untimed: Option<u64>,
     /// The recent work of the sink for this connection, in bytes.
     pub(super) load: u64,
     /// Discarded bytes that the sink hasn't been told of, because it doesn't know the connection yet.
@@ -90,6 +92,7 @@ impl ConnectionNotifier {
             is_open: false,
             is_refused: false,
             watch: None,
+            last_untimed: None,
             load: 0,
             discarded: 0,
             skipped: None,
@@ -194,6 +197,12 @@ impl<S: StreamSink + ?Sized> StreamOutput<'_, S> {
             self.sink.data(&self.notifier.connection, self.direction, bytes, origin);
             self.notifier.is_refused = self.sink.refuses();
         }
+    }
+
+    /// Whether the time of a packet is in doubt. Buffered data shares the doubt of later packets.
+    #[inline(always)]
+    pub(super) fn is_untimed(&self, packet: u64) -> bool {
+        self.notifier.last_untimed.is_some_and(|last| packet <= last)
     }
 
     /// Nanoseconds since the first packet of the connection.

@@ -67,6 +67,8 @@ pub struct Origin {
     pub packet: u64,
     /// Time of the packet.
     pub time: Time,
+    /// That time is contradicted or estimated, so no duration may be measured with it.
+    pub is_untimed: bool,
     /// Offset of the first byte in the stream, which starts after the SYN or with the first captured byte.
     pub offset: u64,
     /// Position of the data in the capture.

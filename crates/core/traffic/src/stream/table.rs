@@ -18,7 +18,9 @@ use crate::holds::{Hold, Holds};
 mod nat;
 mod numbering;
 mod overload;
+mod timeline;
 mod tracing;
+mod twins;
 
 /// Number of closed and unused connections to remember.
 const MAX_IDLE: usize = 65_536;
@@ -52,6 +54,11 @@ pub struct Reassembler {
     /// Number and time of the last packet.
     now: (u64, Time),
     nat: nat::Nat,
+    /// The highest twin of the endpoints that have several connections.
+    twins: HashMap<Key, u8>,
+    /// The key of the last segment, if that was chosen among twins.
+    last_twin: Option<(u64, Key)>,
+    timeline: timeline::Timeline,
     numbering: numbering::Numbering,
     holds: Holds,
     watcher: Watcher,
@@ -129,10 +136,17 @@ impl Reassembler {
         if let Some(packet) = packet.filter(|_| self.watcher.is_enabled) {
             self.watcher.signals = Signals::of(packet, segment);
         }
-        let (key, side) = Key::of(segment);
-        let known = self.find(key);
+        let (mut key, side) = Key::of(segment);
+        let mut known = self.find(key);
+        let is_foreign = known.and_then(|slot| self.flow(slot)).is_some_and(|flow| flow.is_foreign(side, segment));
+        if let Some(packet) = packet
+            && (is_foreign || !self.twins.is_empty() && self.twins.contains_key(&key))
+        {
+            key = self.key_among_twins(key, side, segment, packet);
+            (known, self.last_twin) = (self.find(key), Some((segment.packet, key)));
+        }
         if known.is_none() || segment.syn {
-            self.numbering.count(segment);
+            self.numbering.count(key, side, segment);
         }
         let may_be_copy = known.is_none() || segment.syn || segment.packet < self.nat.compare_until;
         if may_be_copy && packet.is_some_and(|packet| self.push_if_copy(segment, packet, known, sink)) {
@@ -141,11 +155,16 @@ impl Reassembler {
         self.counters.segments += 1;
         if let Some(slot) = self.slot(known, key, side, segment, sink) {
             self.last = slot;
+            let is_untimed = self.timeline.last_untimed == Some(segment.packet);
             self.with_flow(slot, sink, |flow, out| {
-                if let Some(packet) = packet
-                    && flow.may_be_subflow()
-                {
-                    flow.follow_subflow(side, packet, out);
+                if is_untimed {
+                    flow.doubt_time(segment.packet);
+                }
+                if let Some(packet) = packet {
+                    flow.note_origin(side, packet);
+                    if flow.may_be_subflow() {
+                        flow.follow_subflow(side, packet, out);
+                    }
                 }
                 flow.push(side, segment, out);
             });
@@ -254,6 +273,7 @@ impl Reassembler {
             self.with_flow(slot, sink, |flow, out| flow.close(Close::EndOfCapture, out));
         }
         self.index.clear();
+        self.twins.clear();
         self.slots.clear();
         self.free.clear();
         self.waiting.clear();
@@ -286,7 +306,7 @@ impl Reassembler {
             Some(slot) if replaced => {
                 self.with_flow(slot, sink, |flow, out| flow.close(Close::Reused, out));
                 self.forget_copies(slot);
-                self.place(slot, segment);
+                self.place(slot, key, side, segment);
                 Some(slot)
             }
             Some(slot) => Some(slot),
@@ -294,7 +314,7 @@ impl Reassembler {
             None if segment.syn || segment.has_data() => {
                 let slot = self.free_slot(sink);
                 self.index.insert(key, slot);
-                self.place(slot, segment);
+                self.place(slot, key, side, segment);
                 Some(slot)
             }
             None => None,
@@ -306,11 +326,14 @@ impl Reassembler {
     }
 
     #[inline(never)]
-    fn place(&mut self, slot: u32, segment: &Segment<'_>) {
-        let (key, side) = Key::of(segment);
-        let mut flow =
-            Flow::new(key, side, segment, self.numbering.count(segment), Arc::clone(&self.numbering.numbers));
+    fn place(&mut self, slot: u32, key: Key, side: Endpoint, segment: &Segment<'_>) {
+        let stream = self.numbering.count(key, side, segment);
+        let mut flow = Flow::new(key, side, segment, stream, Arc::clone(&self.numbering.numbers));
+        self.nat.expect_other_half(segment);
         flow.use_log(self.log);
+        if let Some(skew) = self.watcher.skew {
+            flow.clocks.suspect(skew);
+        }
         if let Some(place) = self.slots.get_mut(slot as usize) {
             place.flow = Some(flow);
         }
@@ -406,6 +429,7 @@ impl Reassembler {
     fn forget(&mut self, slot: u32) {
         if let Some(flow) = self.slots.get_mut(slot as usize).and_then(|place| place.flow.take()) {
             self.index.remove(&flow.key);
+            self.forget_twin(flow.key);
             self.forget_copies(slot);
             self.free.push(slot);
         }

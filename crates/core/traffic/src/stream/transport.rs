@@ -45,6 +45,8 @@ pub struct Transport {
     pub closed: Option<FirstClose>,
     /// No later state follows.
     pub is_final: bool,
+    /// Its directions have different clocks, so neither the times between them nor the order of their packets is known.
+    pub has_two_clocks: bool,
     /// The longest time without a packet.
     pub longest_idle: i64,
     /// Set if a ClientHello was captured.
@@ -150,6 +152,14 @@ pub struct Sent {
     pub unreadable_bytes: u64,
 }
 
+impl Sent {
+    /// Drops all that was concluded from the packets of the other side.
+    fn keep_only_counts(&mut self) {
+        let Self { packets, syns, segments, bytes, closed, .. } = *self;
+        *self = Self { packets, syns, segments, bytes, closed, ..Self::default() };
+    }
+}
+
 /// A time in which the receiver acknowledged nothing of what it was sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Stall {
@@ -202,6 +212,15 @@ impl Transport {
         for sent in [&mut self.client.sent, &mut self.server.sent] {
             sent.unacknowledged = 0;
             sent.last_stall = None;
+        }
+    }
+
+    /// Drops what was concluded from comparing the directions, because they have different clocks.
+    pub(super) fn forget_times(&mut self) {
+        self.has_two_clocks = true;
+        for peer in [&mut self.client, &mut self.server] {
+            peer.round_trip = None;
+            peer.sent.keep_only_counts();
         }
     }
 

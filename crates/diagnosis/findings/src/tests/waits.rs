@@ -1,6 +1,7 @@
 //! Clients that are held up: by a quota, by a connection that no longer works, or by an error that should have passed.
 
 use kafkascope_base::duration::Duration;
+use kafkascope_models::model::Nanoseconds;
 use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes::{

@@ -30,7 +30,7 @@ use kafkascope_document::Filtering;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::exchange::{Exchange, Outcome};
 use kafkascope_traffic::conversation::Unanswered;
-use kafkascope_traffic::stream::{Spans, Transport};
+use kafkascope_traffic::stream::{ConnectionId, Spans, Transport};
 
 use self::blackouts::Blackouts;
 pub use self::clients::Blind;
@@ -165,6 +165,13 @@ impl Coverage {
         self.extend_to(transport.captured_until);
         self.last_packet = self.last_packet.max(Some(transport.last));
         self.has_missed_packets |= transport.total(|sent| sent.not_captured) > 0;
+        if let Some(ConnectionId(connection)) = transport.connection
+            && transport.has_two_clocks
+        {
+            // A message that comes at the wrong time is missing at the right one.
+            self.miss(connection, Side::Request, u64::MAX, Missed::WholeMessages);
+            self.losses.add(connection, None, (transport.opened.time, Time::MAX));
+        }
     }
 
     /// The number of the message from which on a connection has missed nothing.

@@ -69,7 +69,7 @@ impl<'g, 'p> GroupingRenderer<'g, 'p> {
             connection: message.connection.0,
             request: message.request.map_or(0, |request| request.request),
             size: message.wire_size(),
-            latency: message.latency().filter(|latency| *latency >= 0),
+            latency: message.latency(),
             delay: message.request.and_then(|request| request.delay()).filter(|delay| *delay >= 0),
             is_request,
             role: Role::of(message),

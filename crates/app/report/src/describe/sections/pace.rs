@@ -3,7 +3,7 @@
 use kafkascope_base::duration::Duration;
 use kafkascope_base::units::{self, amount};
 use kafkascope_document::Section;
-use kafkascope_models::model::{RecordAges, Times, Timestamp};
+use kafkascope_models::model::{Nanoseconds, RecordAges, Times, Timestamp};
 use kafkascope_models::scene::{Profile, Role};
 use kafkascope_protocol::protocol::ApiKey;
 
@@ -16,7 +16,7 @@ const TOLERANCE_ONE_IN: i64 = 4;
 const MIN_PAUSE_INTERVALS: i64 = 2;
 
 /// `median 6.2 ms, at most 36 ms`.
-fn spread(times: &Times) -> Option<String> {
+fn spread(times: &Times<impl Nanoseconds>) -> Option<String> {
     let median = brief(times.median()?);
     let max = brief(times.max?);
     Some(if times.count == 1 { max } else { format!("median {median}, at most {max}") })
@@ -28,7 +28,7 @@ fn spread_of_records(ages: &RecordAges) -> Option<String> {
     const PRECISION: i64 = 50;
 
     let (lowest, highest) = ages.median_range()?.into_inner();
-    let median = if highest - lowest <= highest.abs() / PRECISION || brief(lowest) == brief(highest) {
+    let median = if highest.excess_over(lowest) <= highest.abs() / PRECISION || brief(lowest) == brief(highest) {
         brief(highest)
     } else {
         format!("between {} and {}", brief(lowest), brief(highest))
@@ -101,7 +101,7 @@ pub(super) fn commits(client: &Profile<'_>, consumer: &Role<'_>) -> Option<Strin
     let mean_gap = gaps.map(|gaps| requests.duration() / gaps);
     // "Every" must fit their number. It doesn't if they come in bursts, with one for each partition.
     let fits =
-        |interval: &Duration| mean_gap.is_some_and(|gap| (gap - *interval).abs() <= *interval / TOLERANCE_ONE_IN);
+        |interval: &Duration| mean_gap.is_some_and(|gap| gap.abs_diff(*interval) <= *interval / TOLERANCE_ONE_IN);
     let has_no_pause = |interval: &Duration| consumer.pace.commits.gaps.max < Some(*interval * MIN_PAUSE_INTERVALS);
     let refused = client.refusals(ApiKey::OFFSET_COMMIT);
     let interval = if refused == 0 { client.commit_interval().filter(fits).filter(has_no_pause) } else { None };

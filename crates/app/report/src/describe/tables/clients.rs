@@ -41,7 +41,7 @@ fn columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, ClientRow<'a>> {
     columns.add_json("software", |row| row.client.software(facts.names));
     columns.add_json("user", |row| raw_name(facts.names, row.client.user()));
     columns.add_json("is_broker", |row| row.client.is_broker);
-    columns.add_json("duration_ms", |row| milliseconds(row.client.duration()));
+    columns.add_json("duration_ms", |row| milliseconds(row.client.end().duration_since(row.client.start())));
     columns.add_json("settings", |row| details::settings(facts, row.client));
     columns.add_json("requests", |row| details::requests(facts, row.client));
     columns.add_json("differences", |row| details::differences(row.client));

@@ -102,6 +102,7 @@ impl Input {
 
     #[cold]
     fn end_probing(&mut self, first_packet: Time) {
+        self.reader.may_read_ahead = self.is_all_there();
         if self.file.is_some() {
             self.suspend(Stage::Waiting);
         } else {
@@ -165,8 +166,7 @@ impl Input {
 
     /// Waits until the next packet or the end has arrived. Returns false if no byte has come for this long.
     pub(super) fn wait(&mut self, timeout: Duration) -> bool {
-        let is_all_there = matches!(self.arrival, Arrival::File | Arrival::Redirected(_) | Arrival::Copied(_));
-        if is_all_there || !matches!(self.stage, Stage::Probing | Stage::Reading) {
+        if self.is_all_there() || !matches!(self.stage, Stage::Probing | Stage::Reading) {
             return true;
         }
         while self.reader.lacks_next_packet() {
@@ -180,6 +180,10 @@ impl Input {
             }
         }
         true
+    }
+
+    fn is_all_there(&self) -> bool {
+        matches!(self.arrival, Arrival::File | Arrival::Redirected(_) | Arrival::Copied(_))
     }
 
     /// What its packets are read from.

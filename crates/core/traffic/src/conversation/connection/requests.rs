@@ -203,6 +203,8 @@ impl KafkaConnection {
             is_answer_optional: acks == Some(None) && fit.layout.truncated > 0,
             is_skipped: false,
         };
+        // With two clocks, its response may have come first, and not have waited long enough.
+        self.in_flight.may_be_answered |= request.transfer.is_none() && self.is_last_response_unmatched();
         self.in_flight.push(request, &mut shared.spare.in_flight);
         if self.in_flight.has_skipped() {
             self.report_unanswered(shared);

@@ -338,7 +338,8 @@ impl KafkaConnection {
         if !is_complete || self.in_flight.are_later_than(frame.bytes, frame.tcp) || self.in_flight.is_in_doubt() {
             return None;
         }
-        let oldest = self.in_flight.oldest().filter(|request| request.time <= frame.time)?;
+        let oldest =
+            self.in_flight.oldest().filter(|request| request.time <= frame.time && request.transfer.is_some())?;
         match oldest.call {
             Call::Api { correlation, .. } if frame.bytes.len() >= 8 => Some(correlation),
             _ => None,
@@ -355,7 +356,8 @@ impl KafkaConnection {
         request: Option<&InFlightRequest>,
     ) -> Option<AnsweredRequest> {
         let throttle = Throttle::of(layout, frame.bytes);
-        let transfer = shared.origins.transfer(frame.time);
+        let measured_transfer = shared.origins.transfer(frame.time);
+        let transfer = measured_transfer.unwrap_or(0);
         let last = self.last_response.replace(LastResponse {
             time: frame.time,
             request: request.and_then(|request| NonZeroU64::new(request.index)),
@@ -366,9 +368,14 @@ impl KafkaConnection {
                 .then_some(frame.tcp),
         });
         let request = request?;
-        let latency = frame.time.since(request.time);
-        self.round_trip.add_latency(latency);
-        let queued = last.map_or(0, |last| self.queued_behind(&last, request)).min(latency).max(0);
+        let is_negative = frame.time < request.time;
+        shared.counters.negative_latencies += u64::from(is_negative);
+        let is_untimed = is_negative || request.transfer.is_none() || measured_transfer.is_none();
+        let latency = (frame.time - request.time).nanoseconds();
+        if !is_untimed {
+            self.round_trip.add_latency(latency);
+        }
+        let queued = last.map_or(0, |last| self.queued_behind(&last, request)).clamp(0, latency);
         let mute = last.map_or(if self.has_start { Mute::Off } else { Mute::Unknown }, |last| last.mute);
         let last = last.filter(|_| queued > 0);
         let turn = request.time.after(queued).after(self.round_trip.estimate(self.connection.round_trip));
@@ -383,6 +390,7 @@ impl KafkaConnection {
         }
         let timing = Timing {
             is_cut: frame.is_cut,
+            is_untimed,
             // A client that is throttled now may well have been before.
             follows_gap: frame.follows_gap || (mute == Mute::Unknown && throttle.is_announced()),
             queued,
@@ -390,7 +398,7 @@ impl KafkaConnection {
             previous_key: last.and_then(|last| last.key),
             waited: throttled + polled,
             throttled,
-            transfer: request.transfer.saturating_add(transfer),
+            transfer: request.transfer.unwrap_or(0).saturating_add(transfer),
             round_trip: self.connection.round_trip.and_then(NonZeroI64::new),
         };
         self.backlogs.is_caught_up &= !layout.marks.has(Marks::RECORDS_NOT_LOGGED);
@@ -406,6 +414,10 @@ impl KafkaConnection {
             self.round_trip.add_crossing(overlap);
         }
         overlap.saturating_sub(self.round_trip.estimate(self.connection.round_trip))
+    }
+
+    pub(super) fn is_last_response_unmatched(&self) -> bool {
+        self.last_response.is_some_and(|last| last.request.is_none())
     }
 
     /// From when on the broker could handle the next request, and whether a quota had held it up until then.

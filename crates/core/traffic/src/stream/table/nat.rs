@@ -3,8 +3,11 @@
 //! Packets are only compared where a connection appears: SYNs, and the packets after a start without one. From then on,
 //! segments of the copy get the endpoints of the original, where they are retransmissions or fill gaps.
 //!
-//! The copies stay separate if a firewall rewrites sequence numbers or timestamps, if the connection was idle while two
-//! captures overlapped, or if the SYN is missing and each side of NAT shows only one direction.
+//! A redirect to a sidecar shows each direction on one side of NAT only. These halves have no packet in common, so the
+//! client's address and TCP's numbers join them.
+//!
+//! The copies stay separate if a firewall rewrites sequence numbers or timestamps, or if the connection was idle while two
+//! captures overlapped.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -12,7 +15,7 @@ use std::net::SocketAddr;
 use foldhash::HashMap;
 
 use super::Reassembler;
-use crate::capture::{Fingerprint, Packet, Segment, Viewpoint};
+use crate::capture::{Fingerprint, MIN_RANDOM, Packet, Segment, Viewpoint};
 use crate::decisions::Place;
 use crate::stream::flow::{Endpoint, Flow, Key};
 use crate::stream::{Close, StreamSink};
@@ -24,6 +27,8 @@ const REMEMBERED: usize = 14_000;
 /// Maximum number of translations of a connection.
 const MAX_COPIES: usize = 4;
 const MAX_SERVERS: usize = 1 << 12;
+/// The numbers of two halves differ by no more than the data that is under way. By chance, one pair in 250,000 is as close.
+const MAX_IN_FLIGHT: u32 = 4 << 20;
 
 /// Source and destination.
 type Endpoints = (SocketAddr, SocketAddr);
@@ -37,6 +42,36 @@ pub(super) struct Nat {
     /// For each copy, the slot of the original, and its endpoints for segments from [`Endpoint::Low`].
     originals: HashMap<Key, (u32, Endpoints)>,
     servers: BTreeSet<(SocketAddr, SocketAddr)>,
+    /// The first segments of connections, by their sources and by their destinations.
+    by_source: HashMap<SocketAddr, Half>,
+    by_destination: HashMap<SocketAddr, Half>,
+}
+
+/// The first segment of a connection, whose other direction may have another address for the server.
+#[derive(Clone, Copy, Debug)]
+struct Half {
+    endpoints: Endpoints,
+    sequence: u32,
+    acknowledgment: Option<u32>,
+}
+
+impl Half {
+    fn of(segment: &Segment<'_>) -> Option<Self> {
+        let Segment { sequence, acknowledgment, .. } = *segment;
+        let is_distinctive = sequence.max(acknowledgment.unwrap_or(0)) >= MIN_RANDOM;
+        is_distinctive.then_some(Self { endpoints: (segment.source, segment.destination), sequence, acknowledgment })
+    }
+
+    /// Whether it and a later segment each acknowledge about what the other one sends. A SYN has only one number, which
+    /// therefore has to be exact.
+    fn is_opposite_of(&self, later: &Self) -> bool {
+        let is_near = |one: u32, other: u32| one.wrapping_sub(other).cast_signed().unsigned_abs() <= MAX_IN_FLIGHT;
+        match (self.acknowledgment, later.acknowledgment) {
+            (Some(own), Some(other)) => is_near(self.sequence, other) && is_near(own, later.sequence),
+            (None, Some(other)) => other == self.sequence.wrapping_add(1),
+            (_, None) => false,
+        }
+    }
 }
 
 /// A packet that was compared.
@@ -54,6 +89,33 @@ impl Nat {
         let &(slot, endpoints) = self.originals.get(&key)?;
         let (source, destination) = oriented(endpoints, side);
         Some((slot, Key::between(&source, &destination).1))
+    }
+
+    /// Remembers the first segment of a connection.
+    pub(super) fn expect_other_half(&mut self, segment: &Segment<'_>) {
+        let Some(half) = Half::of(segment) else { return };
+        if self.by_source.len().max(self.by_destination.len()) >= REMEMBERED {
+            self.by_source.clear();
+            self.by_destination.clear();
+        }
+        self.by_source.insert(segment.source, half);
+        self.by_destination.insert(segment.destination, half);
+    }
+
+    /// The first segment of a connection that goes the other way, for the same client and with matching numbers. Also
+    /// returns whether that segment is from the client.
+    fn other_half(&self, segment: &Segment<'_>) -> Option<(Half, bool)> {
+        let own = Half::of(segment)?;
+        // Tools that clone connections change the client's port, so a shared server proves nothing.
+        let is_client = |shared: SocketAddr, one: SocketAddr, other: SocketAddr| {
+            one != other && shared.port() > one.port().min(other.port())
+        };
+        let request = self.by_source.get(&segment.destination);
+        let request = request.filter(|half| is_client(segment.destination, half.endpoints.1, segment.source));
+        let response = self.by_destination.get(&segment.source);
+        let response = response.filter(|half| is_client(segment.source, half.endpoints.0, segment.destination));
+        let mut halves = request.map(|half| (*half, true)).into_iter().chain(response.map(|half| (*half, false)));
+        halves.find(|(half, _)| half.is_opposite_of(&own))
     }
 
     fn sighting(&mut self, fingerprint: &Fingerprint) -> Option<&mut Sighting> {
@@ -107,7 +169,10 @@ impl Reassembler {
         {
             self.nat.compare(fingerprint, (segment.source, segment.destination), viewpoint);
         }
-        let original = known.or_else(|| self.find_original(segment, packet, own, sink));
+        let mut original = known.or_else(|| self.find_original(segment, packet, own, sink));
+        if original.is_none() && own.is_none() {
+            original = self.join_halves(segment, sink);
+        }
         original.inspect(|original| self.push(original, sink)).is_some()
     }
 
@@ -173,6 +238,19 @@ impl Reassembler {
         (is_unanswered && self.join(answer, &original, slot, sink)).then_some(original)
     }
 
+    /// Joins the first segment of one direction to the connection that has only the other one.
+    fn join_halves<'a, S: StreamSink + ?Sized>(&mut self, segment: &Segment<'a>, sink: &mut S) -> Option<Segment<'a>> {
+        let (half, is_from_client) = self.nat.other_half(segment)?;
+        let original = readdressed(segment, (half.endpoints.1, half.endpoints.0));
+        let (key, side) = Key::of(&original);
+        let slot = self.find(key).filter(|slot| self.flow(*slot).is_some_and(Flow::is_half))?;
+        // The broker gets the address that it has in connections with a SYN: the destination of the client's packets.
+        if !is_from_client {
+            self.with_flow(slot, sink, |flow, _| flow.rename(side, segment));
+        }
+        self.join(segment, &original, slot, sink).then_some(original)
+    }
+
     /// Makes the connection of `copy` a copy of that of `original`, which is the same segment and belongs to `slot`.
     fn join<S: StreamSink + ?Sized>(
         &mut self,
@@ -189,7 +267,7 @@ impl Reassembler {
         place.copies.reserve_exact(1);
         place.copies.push(key);
         if let Some(flow) = &place.flow {
-            let stream = self.numbering.count(copy);
+            let stream = self.numbering.count(key, side, copy);
             self.numbering.numbers.add_copy(flow.stream(), stream);
         }
         self.log.write_at(

@@ -1,7 +1,8 @@
 //! Counts TCP streams as Wireshark does: from 0 by their first packets, including those that never carry data.
 //!
-//! The numbers can differ from those of Wireshark 4.0 in three cases: all TCP headers of a connection are invalid or
-//! truncated; both sides send a SYN without ACK; or an ICMP error quotes the SYN of an earlier connection with the same
+//! The numbers can differ from those of Wireshark 4.0 in four cases: all TCP headers of a connection are invalid or
+//! truncated; both sides send a SYN without ACK; two networks have connections with the same addresses and ports, which Wireshark
+//! mixes; or an ICMP error quotes the SYN of an earlier connection with the same
 //! ports.
 
 use std::sync::Arc;
@@ -37,8 +38,7 @@ impl Numbering {
 
     /// Returns the stream of a segment. Has to see all SYNs, and all segments that aren't of a known connection.
     #[inline(never)]
-    pub(super) fn count(&mut self, segment: &Segment<'_>) -> u32 {
-        let (key, side) = Key::of(segment);
+    pub(super) fn count(&mut self, key: Key, side: Endpoint, segment: &Segment<'_>) -> u32 {
         let mut stream = self.stream_of(key, side, segment);
         let (own, peer) = stream.initial_numbers(side);
         own.get_or_insert(segment.sequence.wrapping_sub((!segment.syn).into()));

@@ -17,10 +17,11 @@ impl Reassembler {
     #[inline(never)]
     pub(crate) fn trace(&mut self, segment: &Segment<'_>) -> Trace {
         let (key, side) = Key::of(segment);
+        let key = self.last_twin.filter(|(packet, _)| *packet == segment.packet).map_or(key, |(_, twin)| twin);
         let own = self.find(key).map(|slot| (slot, side));
         let stream = match own.and_then(|(slot, _)| self.flow(slot)) {
             Some(flow) if !segment.syn => flow.stream(),
-            _ => self.numbering.count(segment),
+            _ => self.numbering.count(key, side, segment),
         };
         let notes = self.watcher.notes.take();
         let mut trace = Trace { stream, is_from_first: side == Endpoint::Low, ..Trace::default() };

@@ -6,9 +6,10 @@ use kafkascope_base::time::Time;
 
 use super::sender::{MIN_TIMEOUT, Sender};
 use super::turns::{Asker, Voice, Voices};
-use super::{Peer, Sent, Start, Transport};
+use super::{Peer, Start, Transport};
 use crate::capture::{Generator, Segment, Signals};
 use crate::stream::Notes;
+use crate::stream::flow::Skew;
 use crate::stream::sink::{Connection, Direction, FirstClose, Mark, Origin};
 use crate::stream::spans::Spans;
 use crate::stream::tls::HandshakeReader;
@@ -29,6 +30,8 @@ pub(in crate::stream) struct Watcher {
     pub(in crate::stream) reports: Vec<Transport>,
     /// Kept even if it isn't enabled.
     pub(in crate::stream) spans: Spans,
+    /// The latest that a connection has shown. It is kept in any case too.
+    pub(in crate::stream) skew: Option<Skew>,
     pub(super) voices: Voices,
 }
 
@@ -173,10 +176,8 @@ impl Watch {
         let (mut client, mut server) = if is_initiator_first { (first, second) } else { (second, first) };
         if self.generator.is_some() {
             // Bytes are only acknowledged along with the next ones of the other side, which would look like stalls.
-            for sent in [&mut client, &mut server] {
-                let Sent { packets, syns, segments, bytes, closed, .. } = *sent;
-                *sent = Sent { packets, syns, segments, bytes, closed, ..Sent::default() };
-            }
+            client.keep_only_counts();
+            server.keep_only_counts();
         }
         let has_only_syns = connection.handshake && connection.id.0 == 0 && client.closed.is_none();
         let start = match server.packets {
@@ -206,6 +207,7 @@ impl Watch {
             server: Peer { address: connection.responder, round_trip: connection.round_trip, sent: server },
             closed,
             is_final: false,
+            has_two_clocks: false,
             longest_idle: self.longest_idle,
             tls,
             has_tls_records: start == Start::Missed && self.tls.has_records,

@@ -125,7 +125,7 @@ fn last_work(ending: &Ending<'_>, end: Time) -> Option<LastWork> {
         last_api: work.api,
         last_message: work.last.message,
         last_error: work.error.map(ErrorCode),
-        silence: (end - work.last.time).max(Duration::ZERO),
+        silence: end - work.last.time,
         later_apis: ending.since.iter().rev().map(|calls| calls.api).collect(),
         has_disconnected: closer == Some(Side::Request),
         was_disconnected: closer == Some(Side::Response),

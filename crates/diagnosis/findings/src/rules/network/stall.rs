@@ -141,7 +141,7 @@ fn slowest_transfer<'a>(connections: &[&'a Connection]) -> Option<(&'a Connectio
 /// Whether the connection's windows were closed for half the time of a transfer. A proxy's recording doesn't show windows.
 fn may_be_due_to_receiver(connection: &Connection, transfer: SlowTransfer) -> bool {
     let peers = connection.transport.iter().flat_map(|transport| [&transport.client, &transport.server]);
-    let closed: Duration = peers.map(|peer| Duration::from_nanoseconds(peer.sent.zero_window_time).abs()).sum();
+    let closed: Duration = peers.map(|peer| Duration::from_nanoseconds(peer.sent.zero_window_time)).sum();
     closed >= transfer.duration / 2 || connection.is_generated()
 }
 

@@ -9,7 +9,7 @@ use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 
 use super::timestamps::{FetchedTimestamps, Implausible, Timestamp, is_wall_clock};
-use crate::model::{Sample, Tally, Times};
+use crate::model::{Age, Sample, Tally, Times};
 use crate::observation::{Batch, Field, Observation, Row};
 
 /// A margin for comparing a timestamp with the time of a request, which takes a moment to reach the capture point.
@@ -32,7 +32,7 @@ pub(crate) struct NewBatch<'o, 'p> {
 #[derive(Debug, Default)]
 pub struct Ages {
     /// The age of the first record of each batch.
-    pub batches: Times,
+    pub batches: Times<Age>,
     /// The age of each record that a consumer has fetched.
     pub fetched: RecordAges,
     /// For each Produce request, the age of the oldest record that may have waited for just that request.
@@ -46,7 +46,7 @@ pub struct Ages {
     pub legacy: [u64; 2],
     pub implausible: Option<Box<Implausible>>,
     /// The lowest age of any record that was sent. The producer's clock is at most this late.
-    youngest: Option<Duration>,
+    youngest: Option<Age>,
     /// Number of sent batches with timestamps in whole seconds.
     rounded_batches: u64,
     /// Number of sent batches that are older than the client's first message.
@@ -61,37 +61,37 @@ pub struct Ages {
 /// first and the highest one of its batch.
 #[derive(Debug, Default)]
 pub struct RecordAges {
-    at_least: Times,
-    at_most: Times,
+    at_least: Times<Age>,
+    at_most: Times<Age>,
 }
 
 impl RecordAges {
     /// The range in which the median lies.
-    pub fn median_range(&self) -> Option<RangeInclusive<Duration>> {
+    pub fn median_range(&self) -> Option<RangeInclusive<Age>> {
         Some(self.at_least.median()?..=self.at_most.median()?)
     }
 
     /// An estimate of the median, which is right if the records of a batch came at a steady pace.
-    pub(crate) fn middle_of_median_range(&self) -> Option<Duration> {
+    pub(crate) fn middle_of_median_range(&self) -> Option<Age> {
         let (lowest, highest) = self.median_range()?.into_inner();
-        Some(lowest + (highest - lowest) / 2)
+        Some(lowest + highest.excess_over(lowest) / 2)
     }
 
     /// The median within 10 %. `None` if the batches span too much time for that.
-    pub fn median(&self) -> Option<Duration> {
+    pub fn median(&self) -> Option<Age> {
         let (lowest, highest) = self.median_range()?.into_inner();
-        if (highest - lowest) / 2 > lowest.abs().min(highest.abs()) / 10 {
+        if highest.excess_over(lowest) / 2 > lowest.abs().min(highest.abs()) / 10 {
             return None;
         }
         self.middle_of_median_range()
     }
 
-    pub fn max(&self) -> Option<Duration> {
+    pub fn max(&self) -> Option<Age> {
         self.at_most.max
     }
 
     /// Adds some records of a batch whose first record has this age.
-    pub(in crate::model) fn add(&mut self, batch: &Batch, first_age: Duration, records: u64) {
+    pub(in crate::model) fn add(&mut self, batch: &Batch, first_age: Age, records: u64) {
         let Some((first, highest)) = batch.timestamps else { return };
         let span = Duration::from_milliseconds(highest.saturating_sub(first));
         self.at_most.add_repeated(first_age, records);
@@ -110,7 +110,7 @@ pub struct OldestRecord {
 /// A batch whose first record may have waited in the producer.
 struct WaitingBatch<'o, 'p> {
     row: Row<'o, 'p>,
-    age: Duration,
+    age: Age,
     span: Duration,
 }
 
@@ -133,7 +133,7 @@ impl Ages {
 
     /// Whether the usual ages of sent records are the times that they have spent in the producer.
     pub(crate) fn are_fresh(&self) -> bool {
-        self.batches.median().is_some_and(|age| age < MAX_QUEUE_TIME && self.is_wait(age))
+        self.batches.median().map(Age::wait).is_some_and(|age| age < MAX_QUEUE_TIME && self.is_wait(age))
     }
 
     /// Whether most batches were already waiting when the previous one was sent.
@@ -151,7 +151,7 @@ impl Ages {
         message: &Observation<'p>,
         row: Row<'_, 'p>,
         batch: &Batch,
-    ) -> Option<Duration> {
+    ) -> Option<Age> {
         if let Some(count) = self.legacy.get_mut(usize::from(batch.magic)) {
             *count += 1;
         }
@@ -170,7 +170,7 @@ impl Ages {
             }
             return None;
         }
-        let age = message.time - Time::from_nanoseconds(timestamp.saturating_mul(Time::MILLISECOND));
+        let age = Age::at(message.time, timestamp);
         self.batches.add(age);
         Some(age)
     }
@@ -198,13 +198,13 @@ impl Ages {
             let youngest = age - span;
             self.youngest = Some(self.youngest.map_or(youngest, |known| known.min(youngest)));
 
-            let was_stamped_before = |time: Time| age > request.time - time + ORDER_MARGIN;
+            let was_stamped_before = |time: Time| age.timestamp(request.time) + ORDER_MARGIN < time;
             let is_replayed = was_stamped_before(client_start);
             let is_predating = previous_request.is_some_and(was_stamped_before);
             self.replayed_batches += u64::from(is_replayed);
             self.predating += u64::from(is_predating);
 
-            let may_have_waited = !is_replayed && !is_predating && age < MAX_QUEUE_TIME;
+            let may_have_waited = !is_replayed && !is_predating && age.wait() < MAX_QUEUE_TIME;
             if may_have_waited && oldest.as_ref().is_none_or(|oldest| age >= oldest.age) {
                 oldest = Some(WaitingBatch { row, age, span });
             }
@@ -213,6 +213,7 @@ impl Ages {
         self.copied_requests += u64::from(is_copied);
 
         let WaitingBatch { row, age, span } = oldest?;
+        let age = age.wait();
         if self.requests.max.is_none_or(|max| age > max) {
             self.oldest = Some(OldestRecord { request: Tally::of(request, row.get(Field::Records)), batch_span: span });
         }

@@ -115,8 +115,9 @@ impl Totals {
     /// Moves up to `amount` to another state. It is taken from the first of the `sources`, then from the next.
     pub(crate) fn reassign(&mut self, sources: &[State], target: State, mut amount: Duration) {
         for &source in sources {
-            let moved = amount.min(self.get(source)).max(Duration::ZERO);
-            self.add(source, -moved);
+            let Some(total) = self.by_state.get_mut(source as usize) else { continue };
+            let moved = amount.min(*total);
+            *total -= moved;
             self.add(target, moved);
             amount -= moved;
         }
@@ -279,7 +280,7 @@ impl Stretch {
     /// Adds a long period that has ended after many short ones. It takes its time from the states of lower precedence: if
     /// it covers a third of the stretch, it gets a third of each.
     fn amend(&mut self, state: State, period: &Range<Time>) {
-        let covered = (period.end.min(self.times.end) - period.start.max(self.times.start)).max(Duration::ZERO);
+        let covered = period.end.min(self.times.end) - period.start.max(self.times.start);
         let length = (self.times.end - self.times.start).max(Duration::NANOSECOND);
         let Some([own, lower @ ..]) = self.totals.by_state.get_mut(state as usize..) else { return };
         for total in lower.iter_mut().filter(|total| total.is_positive()) {
@@ -319,7 +320,7 @@ mod tests {
             for state in State::ALL {
                 let total = totals.get(state).nanoseconds();
                 let expected: i64 = moments.iter().filter(|moment| **moment == state).map(|_| 1000).sum();
-                assert!((total - expected).abs() <= tolerance, "{state:?}: {total}, not {expected}");
+                assert!(total.abs_diff(expected) <= tolerance, "{state:?}: {total}, not {expected}");
             }
         }
     }

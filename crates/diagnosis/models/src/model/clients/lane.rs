@@ -49,11 +49,11 @@ impl Lane {
         self.overlapping * 100 <= self.requests.count * EXCEPTIONS_PERCENT
     }
 
-    /// Adds an exchange. `carrier` is its message with the records or offsets, and `long_poll` the part of its `period`
-    /// in which the broker may have waited for records.
-    pub(super) fn add(&mut self, carrier: &Observation<'_>, period: Range<Time>, long_poll: Duration) {
+    /// Adds an exchange. `carrier` is its message with the records or offsets. `is_latency` is false if the
+    /// broker may have waited for records in the `period`, or if its length is unknown.
+    pub(super) fn add(&mut self, carrier: &Observation<'_>, period: Range<Time>, is_latency: bool) {
         self.add_without_times(carrier);
-        if long_poll == Duration::ZERO {
+        if is_latency {
             self.latencies.add(period.end - period.start);
         }
         if let Some(previous_response) = self.last_response.replace(period.end) {

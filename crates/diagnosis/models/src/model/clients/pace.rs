@@ -35,6 +35,10 @@ pub struct Pace {
     pub data: Lane,
     /// The latencies of Produce requests as `list` has them. Those of `data` include the time to transfer the request.
     pub write_latencies: Times,
+    /// The number of Produce responses, including those whose latency is unknown.
+    pub answered_writes: u64,
+    /// The number of exchanges with a sound clock, less the others.
+    timed_surplus: i64,
     /// Successful commits of offsets, and successful ends of transactions.
     pub commits: Lane,
     /// Number of transactions in `commits` that were aborted.
@@ -147,6 +151,7 @@ impl Pace {
         if let Some(response) = exchange.response()
             && let Some(answer) = &response.answers
         {
+            self.timed_surplus += if answer.timing.is_untimed { -1 } else { 1 };
             self.add_any_response(request, response);
             match request.key {
                 Some(ApiKey::PRODUCE) => self.add_produce(request, response, answer),
@@ -156,6 +161,11 @@ impl Pace {
         } else {
             self.add_request_without_response(state, request, exchange.outcome);
         }
+    }
+
+    /// Whether the times of most exchanges are unknown, so that the client's time can't be divided.
+    pub(crate) fn is_untimed(&self) -> bool {
+        self.timed_surplus < 0
     }
 
     /// Adds the batches that a Produce request sends for the first time. Any others in it are retries.
@@ -228,11 +238,15 @@ impl Pace {
         self.clock.add(State::Broker, request.time..service_start);
         self.clock.add(State::Broker, service_start..response.time);
         self.clock.add(State::Transfer, first_byte..request.time);
-        self.write_latencies.add(Duration::from_nanoseconds(answer.latency));
+        self.answered_writes += 1;
+        let is_timed = !answer.timing.is_untimed;
+        if is_timed {
+            self.write_latencies.add(Duration::from_nanoseconds(answer.latency));
+        }
         if request.has_records() {
-            self.data.add(request, request.time.min(first_byte)..response.time, Duration::ZERO);
+            self.data.add(request, request.time.min(first_byte)..response.time, is_timed);
             self.data.transfer += transfer;
-            self.data.service += (response.time - service_start).max(Duration::ZERO);
+            self.data.service += response.time - service_start;
         }
     }
 
@@ -263,10 +277,11 @@ impl Pace {
         if !response.has_records() {
             return;
         }
-        self.data.add(response, request.time.min(first_byte)..response.time, waited);
+        let is_latency = waited == Duration::ZERO && !answer.timing.is_untimed;
+        self.data.add(response, request.time.min(first_byte)..response.time, is_latency);
         self.data.requests.is_selected |= request.is_match;
         self.data.transfer += transfer;
-        self.data.service += (first_byte - service_start).max(Duration::ZERO);
+        self.data.service += first_byte - service_start;
 
         self.fetches_with_backlog += u64::from(served.has_backlog);
         self.fetches_at_partition_limit += u64::from(served.is_cut_by_partition_limit);
@@ -315,7 +330,7 @@ impl Pace {
             matches!(request.key, Some(ApiKey::OFFSET_COMMIT | ApiKey::END_TXN | ApiKey::SHARE_ACKNOWLEDGE));
         if is_commit && !response.has(Field::Error) {
             let end = request.time + Duration::from_nanoseconds(answer.latency);
-            self.commits.add(request, request.time..end, Duration::ZERO);
+            self.commits.add(request, request.time..end, !answer.timing.is_untimed);
             let is_abort = request.top().int(Field::Committed) == Some(0);
             self.aborts += u64::from(is_abort);
             self.add_step(request);
@@ -350,7 +365,7 @@ impl Pace {
     fn add_request_without_response(&mut self, state: State, request: &Observation<'_>, outcome: Outcome) {
         match outcome {
             // A write with `acks=0` takes no time.
-            Outcome::NotRequested => self.data.add(request, request.time..request.time, Duration::ZERO),
+            Outcome::NotRequested => self.data.add(request, request.time..request.time, true),
             Outcome::Unanswered(reason, end) if !self.has_capture_missed_response(request, reason) => {
                 self.add_wait_in_vain(state, request, end);
             }
@@ -388,5 +403,6 @@ fn is_underfilled(response: &Observation<'_>, answer: &AnsweredRequest) -> bool 
     // The broker's timer counts whole milliseconds.
     let full_wait = Duration::from_milliseconds(wait.max_ms.into()) - Duration::MILLISECOND;
     bytes < u64::from(wait.min_bytes)
+        && !answer.timing.is_untimed
         && Duration::from_nanoseconds(answer.latency - answer.timing.throttled) >= full_wait
 }

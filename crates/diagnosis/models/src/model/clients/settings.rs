@@ -189,7 +189,9 @@ impl Settings {
         };
         let connection = request.connection;
         if let Some(timer) = self.timers.iter_mut().find(|timer| timer.connection == connection && timer.api == api) {
-            intervals.add(request.time - timer.last_request);
+            if let Some(interval) = request.time.duration_since(timer.last_request) {
+                intervals.add(interval);
+            }
             timer.last_request = request.time;
         } else {
             self.timers.insert(0, Timer { connection, api, last_request: request.time });

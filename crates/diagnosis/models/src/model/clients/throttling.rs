@@ -41,6 +41,6 @@ impl Throttling {
     }
 
     fn remaining_at(&self, time: Time) -> Duration {
-        self.paused_until.map_or(Duration::ZERO, |end| (end - time).max(Duration::ZERO))
+        self.paused_until.map_or(Duration::ZERO, |end| end - time)
     }
 }

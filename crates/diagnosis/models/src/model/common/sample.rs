@@ -47,8 +47,8 @@ impl Sample<Duration> {
             return None;
         }
         let median = self.median()?;
-        let tolerance = median.abs() / 100 * percent;
-        let near = self.values.iter().filter(|value| (**value - median).abs() <= tolerance).count();
+        let tolerance = median / 100 * percent;
+        let near = self.values.iter().filter(|value| value.abs_diff(median) <= tolerance).count();
         (near * 100 >= self.values.len() * MIN_PERCENT_NEAR).then_some(median)
     }
 }

@@ -224,7 +224,9 @@ impl Connection {
         let transport = self.transport.as_ref()?;
         let sides = [(&transport.client, Side::Request), (&transport.server, Side::Response)];
         let closes = sides.into_iter().filter_map(|(peer, side)| Some((peer.sent.closed?, side)));
-        let (packet, sender) = closes.min_by_key(|(mark, _)| (mark.time, mark.packet))?;
+        // TCP's numbers have decided which one is first, whatever their times are.
+        let is_later = |mark: &Mark| transport.closed.is_none_or(|first| first.time != mark.time);
+        let (packet, sender) = closes.min_by_key(|(mark, _)| (is_later(mark), mark.time, mark.packet))?;
         let side = match transport.closed.filter(|first| first.time == packet.time).map(|first| first.by) {
             Some(Direction::Forward) => Side::Request,
             Some(Direction::Backward) => Side::Response,
@@ -274,7 +276,7 @@ impl Connection {
     pub fn fatal_request(&self) -> Option<LostRequest> {
         let lost = self.first_lost_request()?;
         let closed = self.transport.as_ref()?.closed_by(Direction::Backward)?;
-        (Duration::ZERO..=MAX_CLOSE_DELAY).contains(&(closed - lost.request.time)).then_some(lost)
+        closed.duration_since(lost.request.time).is_some_and(|time| time <= MAX_CLOSE_DELAY).then_some(lost)
     }
 
     /// The SaslHandshake response after which the client closed the connection, instead of sending a token.
@@ -289,7 +291,7 @@ impl Connection {
     pub fn fatal_token(&self) -> Option<Reference> {
         let Some(LoginStep::BareToken(token)) = self.login_step else { return None };
         let (close, side) = self.first_close()?;
-        let is_prompt = (Duration::ZERO..=MAX_CLOSE_DELAY).contains(&(close.time - token.time));
+        let is_prompt = close.time.duration_since(token.time).is_some_and(|time| time <= MAX_CLOSE_DELAY);
         (side == Side::Response && is_prompt).then_some(token)
     }
 

@@ -132,7 +132,7 @@ impl GroupHistory {
         // A wait concerns all members, also the one that they wait for.
         self.waits.is_selected |= response.is_match;
         let duration = response.time - request.time;
-        if duration >= MIN_WAIT {
+        if duration >= MIN_WAIT && response.answers.is_none_or(|answer| !answer.timing.is_untimed) {
             self.add_wait(group, response, duration);
         }
     }

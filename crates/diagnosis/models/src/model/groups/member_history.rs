@@ -167,8 +167,12 @@ impl MemberDeparture {
             connection: request.connection,
             reason: reason.and_then(Fact::name),
             poll_interval: member.rebalance_timeout,
-            since_join: if member.is_joining { None } else { member.joined.map(|joined| request.time - joined) },
-            since_fetch: last_fetch.map(|fetched| request.time - fetched),
+            since_join: if member.is_joining {
+                None
+            } else {
+                member.joined.and_then(|joined| request.time.duration_since(joined))
+            },
+            since_fetch: last_fetch.and_then(|fetched| request.time.duration_since(fetched)),
         }
     }
 

@@ -87,7 +87,7 @@ impl Owners {
 
     /// For how much of a period a client had given up a partition, and not got it back.
     pub(crate) fn time_without(&self, instance: Instance, place: Place, (start, end): (Time, Time)) -> Duration {
-        let within_period = |from: Time, to: Time| (to.min(end) - from.max(start)).max(Duration::ZERO);
+        let within_period = |from: Time, to: Time| to.min(end) - from.max(start);
         let mut total = Duration::ZERO;
         let mut owned_until = None;
         let mut own: Vec<&Tenure> = self.of(place).filter(|tenure| tenure.instance == instance).collect();

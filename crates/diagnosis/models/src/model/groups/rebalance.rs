@@ -86,9 +86,10 @@ impl Rebalance {
         }
     }
 
-    /// The time from its start until the last member had its assignment. `None` if the capture has only one moment of it.
+    /// The time from its start until the last member had its assignment. `None` if the capture has only one moment of it,
+    /// or if its clock was set back meanwhile.
     pub fn duration(&self) -> Option<Measured<Duration>> {
-        let value = self.end - self.start();
+        let value = self.end.duration_since(self.start())?;
         let watched = if self.is_complete { self.watched } else { None };
         match (self.origin.map(|origin| origin.start), watched) {
             (Some(Start::At(_)), Some(watched)) => Some(watched.exact(value)),

@@ -123,7 +123,7 @@ impl Followers {
         let latency = Duration::from_nanoseconds(answer.latency);
         let bytes = response.carried.iter().map(|carried| carried.all.bytes).sum();
         fetcher.add_response(response, latency, bytes);
-        if has_backlog && latency >= MIN_SLOW_FETCH {
+        if has_backlog && !answer.timing.is_untimed && latency >= MIN_SLOW_FETCH {
             fetcher.add_slow_fetch(response, SlowFetch { latency, bytes });
         }
     }

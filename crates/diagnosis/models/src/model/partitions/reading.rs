@@ -12,7 +12,7 @@ use super::landmarks::Landmarks;
 use super::position::OffsetLookup;
 use super::wire::valid_offset;
 use crate::model::clients::{Ages, Served};
-use crate::model::common::{Offset, Point, Ranges, Tally, Track, length};
+use crate::model::common::{Age, Offset, Point, Ranges, Tally, Track, length};
 use crate::observation::{Fact, Field, Observation, Place, Reference, Row};
 
 /// A fetch that was under way during a rebalance is answered up to this much later. It is twice the default of
@@ -151,7 +151,7 @@ struct Received {
     /// How many of them the consumer had got before.
     repeated: u64,
     /// The age of the first new batch, by its timestamp.
-    age: Option<Duration>,
+    age: Option<Age>,
 }
 
 impl Reading {
@@ -391,10 +391,11 @@ impl KeepingUp {
 impl FetchExchange<'_, '_> {
     /// When records of this age reached the broker. Their timestamp is from another clock, so it only counts if it is after
     /// the previous response, which didn't have them, and if the fetch hardly waited for them.
-    fn plausible_arrival(&self, request: &Observation<'_>, age: Duration) -> Option<Time> {
-        let created = self.response.time - age;
+    fn plausible_arrival(&self, request: &Observation<'_>, age: Age) -> Option<Time> {
+        let created = age.timestamp(self.response.time);
         let waited = Duration::from_nanoseconds(self.response.answers.map_or(0, |answered| answered.timing.polled()));
-        let is_plausible = created >= self.previous_response? && waited <= (request.time - created) / MIN_AGE_PER_WAIT;
+        let is_plausible =
+            created >= self.previous_response? && waited <= request.time.duration_since(created)? / MIN_AGE_PER_WAIT;
         is_plausible.then_some(created)
     }
 

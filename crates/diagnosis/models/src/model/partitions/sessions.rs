@@ -344,7 +344,7 @@ impl Session {
         if self.capacity == 0 || self.capacity >= wanted {
             return;
         }
-        let Some(answered) = response.answers else { return };
+        let Some(answered) = response.answers.filter(|answered| !answered.timing.is_untimed) else { return };
         let latency = Duration::from_nanoseconds(answered.latency - answered.timing.throttled);
         let max_wait = Duration::from_nanoseconds(top.get(Field::MaxWait).map_or(0, Fact::nanoseconds));
         if max_wait.is_positive() && latency >= max_wait - TIMER_TOLERANCE && response.has_records() {

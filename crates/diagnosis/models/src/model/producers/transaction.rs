@@ -119,6 +119,12 @@ impl Transaction {
     pub(crate) fn open_time(&self, now: Time) -> OpenTime {
         let active = self.requests.duration();
         let known = match self.end.unwrap_or(TransactionEnd::After(now)) {
+            // The clock was set back meanwhile.
+            TransactionEnd::At(end) | TransactionEnd::AtOrTimeout(end) | TransactionEnd::Before(end)
+                if self.requests.first() > Some(end) =>
+            {
+                return OpenTime { least: Duration::ZERO, most: None, has_timed_out: false };
+            }
             TransactionEnd::At(end) => {
                 let age = self.age_at(end);
                 let is_forced = self.outcome == Some(TransactionOutcome::Aborted(Some(Ender::Coordinator)));

@@ -63,7 +63,7 @@ impl Known<'_> {
         limit: Duration,
     ) -> bool {
         before.broker == now.broker
-            && (Duration::ZERO..=limit).contains(&(now.time - before.moment.time))
+            && now.time.duration_since(before.moment.time).is_some_and(|time| time <= limit)
             && self.nodes.leadership(place).is_none_or(|leadership| leadership.since().message < before.moment.message)
             && self.names.lifetime(place.0).deleted.is_none_or(|deleted| deleted > now.time)
     }

@@ -135,7 +135,7 @@ impl Sessions {
         }
         let Session { start, order, negotiation, login, is_admitted, .. } = *session;
         let Some((fatal, suspicion)) = order.fatal() else { return };
-        let is_at_once = (Duration::ZERO..=MAX_CLOSE).contains(&(event.time - fatal.request.time));
+        let is_at_once = event.time.duration_since(fatal.request.time).is_some_and(|time| time <= MAX_CLOSE);
         if !is_at_once || login.has_failed() {
             return;
         }

@@ -181,7 +181,7 @@ pub(super) fn waits_for_linger(pace: &Pace) -> bool {
     }
     let Some(gap) = writes.gaps.steady(MIN_EXCHANGES, TOLERANCE_PERCENT) else { return false };
     let Some(age) = pace.ages.requests.median() else { return false };
-    age >= MIN_AGE && (age - gap).abs() <= fraction_of(gap, TOLERANCE_PERCENT, 100)
+    age >= MIN_AGE && age.abs_diff(gap) <= fraction_of(gap, TOLERANCE_PERCENT, 100)
 }
 
 /// What slows TCP down on the connection with the most bytes in the direction of the records.

@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 
-use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_query::codes;
@@ -60,7 +59,7 @@ impl Ending<'_> {
     pub fn text(&self, catalog: &Catalog, end: Time) -> String {
         let mut steps = Vec::new();
         if let Some(work) = self.work {
-            let silence = (end - work.last.time).max(Duration::ZERO);
+            let silence = end - work.last.time;
             steps.push(format!("last {} {silence} before the end (#{})", label(work, catalog), work.last.message));
         }
         let latest = self.since.iter().take(MAX_NAMED_APIS).rev();

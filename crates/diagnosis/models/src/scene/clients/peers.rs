@@ -10,7 +10,7 @@ use kafkascope_base::units::brief;
 
 use super::bottleneck::MIN_EXCHANGES;
 use super::profile::{Difference, Profile, Role};
-use crate::model::{Times, without_number};
+use crate::model::{Age, Times, without_number};
 use crate::observation::{Instance, Symbol, Symbols};
 use crate::scene::Ordered;
 
@@ -135,7 +135,7 @@ fn medians_by_property(family: &[Peer<'_>]) -> Ordered<&'static str, Vec<Median>
         let ages = &role.pace.ages;
         // A producer's batch waits from its first record on, whereas each fetched record has an age of its own.
         let age = ages.fetched.middle_of_median_range().or(ages.batches.median());
-        if let Some(time) = age
+        if let Some(time) = age.filter(|age| *age >= Age::default()).map(Age::wait)
             && ages.batches.count >= MIN_EXCHANGES
         {
             // Otherwise, the records were already old when the client got them.

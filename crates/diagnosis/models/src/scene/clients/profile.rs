@@ -130,7 +130,7 @@ impl<'m> Profile<'m> {
     /// The number of its Produce requests without a captured response. Their records may not have been readable.
     pub fn unanswered_writes(&self) -> u64 {
         let requests = self.activity.calls(ApiKey::PRODUCE).map_or(0, |calls| calls.requests);
-        let answered = self.producer.as_ref().map_or(0, |producer| producer.pace.write_latencies.count);
+        let answered = self.producer.as_ref().map_or(0, |producer| producer.pace.answered_writes);
         requests.saturating_sub(answered)
     }
 

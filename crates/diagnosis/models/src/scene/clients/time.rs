@@ -97,7 +97,7 @@ pub(crate) fn divide(client: &mut Profile<'_>, situation: Situation<'_>) {
 }
 
 fn time_as_producer(client: &Profile<'_>, situation: Situation<'_>) -> Option<TimeUse> {
-    let producer = client.producer.as_ref()?;
+    let producer = client.producer.as_ref().filter(|producer| !producer.pace.is_untimed())?;
     let transports = transports(client, producer);
     let mut time = measure(client, producer, &transports, situation);
     time.has_queue_times = producer.pace.ages.are_fresh() || waits_for_linger(producer.pace);
@@ -109,7 +109,7 @@ fn time_as_producer(client: &Profile<'_>, situation: Situation<'_>) -> Option<Ti
 }
 
 fn time_as_consumer(client: &Profile<'_>, situation: Situation<'_>) -> Option<TimeUse> {
-    let consumer = client.consumer.as_ref()?;
+    let consumer = client.consumer.as_ref().filter(|consumer| !consumer.pace.is_untimed())?;
     let transports = transports(client, consumer);
     let mut time = measure(client, consumer, &transports, situation);
     time.is_behind = situation.is_consumer_behind;

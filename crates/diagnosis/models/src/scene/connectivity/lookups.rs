@@ -201,7 +201,7 @@ fn is_during(run: &LookupRun, other: &LookupRun) -> bool {
 }
 
 fn start_together(run: &LookupRun, other: &LookupRun) -> bool {
-    (other.first.time - run.first.time).abs() <= SOON
+    other.first.time.abs_diff(run.first.time) <= SOON
 }
 
 /// What shows that a lookup is for a broker, and what came of it.

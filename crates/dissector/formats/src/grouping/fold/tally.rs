@@ -238,7 +238,7 @@ impl Tally {
     }
 
     pub(super) fn pace(&self) -> Option<i64> {
-        (self.gaps >= 2 && !self.lasts).then(|| self.gap_sum / self.gaps.cast_signed())
+        (self.gaps >= 2 && !self.lasts && self.gap_sum >= 0).then(|| self.gap_sum / self.gaps.cast_signed())
     }
 
     pub(super) fn median_latency(&self) -> Option<i64> {

@@ -1,14 +1,14 @@
 //! The nested parts of a client's JSON object.
 
 use kafkascope_findings::is_default;
-use kafkascope_models::model::{Fate, Times};
+use kafkascope_models::model::{Age, Fate, Times};
 use kafkascope_models::scene::{Profile, Role};
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes;
 use serde_json::{Value, json};
 
 use crate::describe::facts::Facts;
-use crate::describe::values::milliseconds;
+use crate::describe::values::{age_in_milliseconds, milliseconds};
 use crate::settings;
 
 pub(super) fn settings(facts: &Facts<'_>, client: &Profile<'_>) -> Value {
@@ -52,8 +52,8 @@ pub(super) fn producer(client: &Profile<'_>) -> Option<Value> {
         "acknowledged": client.sent.get(Fate::Acknowledged),
         "failed": client.sent.get(Fate::Refused),
         "unconfirmed": client.sent.unconfirmed(),
-        "queue_ms_p50": milliseconds(queue_times.and_then(Times::median)),
-        "queue_ms_max": milliseconds(queue_times.and_then(|times| times.max)),
+        "queue_ms_p50": milliseconds(queue_times.and_then(Times::median).map(Age::wait)),
+        "queue_ms_max": milliseconds(queue_times.and_then(|times| times.max).map(Age::wait)),
         "transactions": producer.pace.commits.requests.count,
         "bytes": client.sent_bytes,
         "time_percent": time_percent(producer),
@@ -70,8 +70,8 @@ pub(super) fn consumer(client: &Profile<'_>) -> Option<Value> {
         "records": client.fetched,
         "fetched_again": has_counts.then(|| client.again.total()),
         "commits": has_counts.then_some(consumer.pace.commits.requests.count),
-        "end_to_end_ms_p50": milliseconds(consumer.pace.ages.fetched.median()),
-        "end_to_end_ms_max": milliseconds(consumer.pace.ages.fetched.max()),
+        "end_to_end_ms_p50": age_in_milliseconds(consumer.pace.ages.fetched.median()),
+        "end_to_end_ms_max": age_in_milliseconds(consumer.pace.ages.fetched.max()),
         "bytes": consumer.pace.data.bytes,
         "time_percent": time_percent(consumer),
         "round_trip_ms": milliseconds(consumer.time.handshake_round_trip),

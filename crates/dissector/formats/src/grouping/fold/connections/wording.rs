@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_query::summary::outline::{Outline, Sense, hash_of};
 use kafkascope_query::summary::write_text;
@@ -79,8 +80,8 @@ impl Telling {
         self.has_failed = true;
     }
 
-    fn duration(&mut self, before: &str, nanoseconds: i64, after: &str) {
-        self.outline.phrase().words(before).number(Sense::Nanoseconds, nanoseconds).words(after).end();
+    fn duration(&mut self, before: &str, duration: Duration, after: &str) {
+        self.outline.phrase().words(before).number(Sense::Nanoseconds, duration.nanoseconds()).words(after).end();
     }
 }
 
@@ -231,7 +232,7 @@ impl Story {
         let replies = telling.outline.phrase().words("broker sent ").number(Sense::Bytes, bytes(&server.sent));
         replies.words(" in ").count(waits.turns, "reply", "replies").end();
         if let Some((_, wait)) = waits.longest {
-            telling.duration("longest wait ", wait, "");
+            telling.duration("longest wait ", Duration::from_nanoseconds(wait), "");
         }
         // Writers, readers and idle connections have little in common.
         let usage = if waits.turns < MIN_BUSY_TURNS {
@@ -249,7 +250,7 @@ impl Story {
     fn tell_silence(&self, telling: &mut Telling) {
         let Some(silence) = self.longest_silence() else { return };
         let (from, to) = silence.times;
-        telling.duration("no answer for ", to.since(from), ", and no data from this broker on any connection");
+        telling.duration("no answer for ", to - from, ", and no data from this broker on any connection");
         if !silence.has_ended {
             telling.state("until the connection or the capture ended");
         }
@@ -276,12 +277,13 @@ impl Story {
                 };
                 phrase.words(" for ").number(Sense::Nanoseconds, stall.duration).end();
                 if stall.idle >= MIN_STALL {
-                    telling.duration("after ", stall.idle, " without packets");
+                    telling.duration("after ", Duration::from_nanoseconds(stall.idle), " without packets");
                 }
                 telling.has_failed = true;
             }
             if sent.zero_window_time >= MIN_STALL {
-                telling.duration(&format!("the {name}'s window was closed for "), sent.zero_window_time, " in all");
+                let closed = Duration::from_nanoseconds(sent.zero_window_time);
+                telling.duration(&format!("the {name}'s window was closed for "), closed, " in all");
                 telling.has_failed = true;
             }
         }
@@ -296,13 +298,15 @@ impl Story {
             (Direction::Backward, false) => telling.fail("closed by the broker"),
             (Direction::Backward, true) => telling.fail("reset by the broker"),
         }
-        if transport.start == Start::Established {
-            telling.duration("had been open for ", closed.time.since(transport.opened.time), "");
+        if transport.start == Start::Established
+            && let Some(lifetime) = closed.time.duration_since(transport.opened.time)
+        {
+            telling.duration("had been open for ", lifetime, "");
         }
         if closed.by == Direction::Backward
             && let Some(idle) = self.last_message.map(|last| closed.time.since(last)).filter(|idle| *idle >= MIN_STALL)
         {
-            telling.duration("last exchange completed ", idle, " earlier");
+            telling.duration("last exchange completed ", Duration::from_nanoseconds(idle), " earlier");
         }
     }
 }
