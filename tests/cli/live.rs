@@ -427,9 +427,9 @@ fn default_filter_accepts_tagged_frames() {
     let links: &[_] = if cfg!(target_os = "linux") { &[1, 101, 113, 276] } else { &[1, 101] };
     for capture in ["captures/44-kafkajs-gzip.pcap", "captures/44-java-ipv6.pcap"] {
         let packets = ip_packets(&read(&project_path(capture)));
-        for (name, (link, wrap)) in
-            LINKS.into_iter().filter(|(name, (link, _))| links.contains(link) || *name == "BSD loopback")
-        {
+        let tried = LINKS.into_iter().filter(|(name, (link, _))| links.contains(link) || *name == "BSD loopback");
+        // A leftover tag hides IP from every filter.
+        for (name, (link, wrap)) in tried.filter(|(name, _)| !name.contains("leftover")) {
             fs::write(&file, pcap(link, packets.iter().map(|(time, ip)| (*time, wrap(ip))))).unwrap();
             let output = assert_cmd::Command::new(&tcpdump)
                 .arg("-r")

@@ -78,7 +78,7 @@ pub const DEFAULT_SNAP_LENGTH: u32 = 262_144;
 pub const DEFAULT_BUFFER: u32 = 64;
 /// Default capture filter: TCP on all ports, because Kafka is detected by content; tunnels that may carry it (VXLAN,
 /// Geneve, GRE, IP in IP, MPLS in IP); IP fragments, which have no ports; IPv6 with extension headers; and frames with
-/// VLAN tags, MPLS labels or `PPPoE`. These are matched by `EtherType`, because libpcap refuses the keyword `vlan` for
+/// tags, SNAP, MPLS labels or `PPPoE`. These are matched by `EtherType`, because libpcap refuses the keyword `vlan` for
 /// interfaces such as `any`. DNS and ICMP explain failed connections. The header of VXLAN on other ports comes last,
 /// because a filter rejects a packet that is too short for one of its tests.
 pub const DEFAULT_FILTER: &str = "tcp or udp port 53 or icmp or icmp6 or \
@@ -87,6 +87,7 @@ pub const DEFAULT_FILTER: &str = "tcp or udp port 53 or icmp or icmp6 or \
      ip proto 51 or ip proto 137 or ip6 proto 4 or ip6 proto 41 or ip6 proto 47 or ip6 proto 51 or ip6 proto 137 or \
      ip[6:2] & 0x1fff != 0 or ip6[6] = 44 or ip6[6] = 0 or ip6[6] = 43 or ip6[6] = 60 or \
      ether proto 0x8100 or ether proto 0x88a8 or ether proto 0x9100 or \
+     ether proto 0x8926 or ether proto 0x8988 or ether proto 0x8903 or ether proto 0x88e7 or ether proto 0xaa or \
      ether proto 0x8847 or ether proto 0x8848 or ether proto 0x8864 or \
      udp[8:4] = 0x08000000 or (ip6[6] = 17 and ip6[48:4] = 0x08000000)";
 

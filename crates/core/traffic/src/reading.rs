@@ -111,7 +111,7 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
     pub fn new(captures: Captures, mut messages: MessageReader<'p, S>) -> Self {
         messages.use_names(captures.names().clone());
         messages.use_log(captures.log);
-        messages.are_slices = captures.have_comment(PacketBuilder::COMMENT);
+        messages.use_slices(captures.have_comment(PacketBuilder::COMMENT));
         if captures.may_have_secrets()
             && let Some(opener) = captures.opener()
         {

@@ -27,8 +27,6 @@ pub struct MessageReader<'p, S: ?Sized> {
     payloads: PayloadCounters,
     udp_ports: Tally,
     ether_types: Tally,
-    /// For each capture, whether it is a slice.
-    pub(crate) are_slices: Vec<bool>,
     segments: Segments,
     reassembler: Reassembler,
     /// Whether DNS and ICMP are read, and what they have said.
@@ -59,7 +57,6 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
             payloads: PayloadCounters::default(),
             udp_ports: Tally::default(),
             ether_types: Tally::default(),
-            are_slices: Vec::new(),
             segments,
             is_watching: false,
             notices: Vec::new(),
@@ -259,6 +256,11 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         self.shared().order.legs.log = log;
     }
 
+    /// Says for each capture whether it is a slice of messages.
+    pub(crate) fn use_slices(&mut self, are_slices: Vec<bool>) {
+        self.reassembler.are_slices = are_slices;
+    }
+
     /// Attaches names of hosts and interfaces to messages.
     pub fn use_names(&mut self, names: Names) {
         self.reassembler.use_numbers(names.streams());
@@ -385,7 +387,7 @@ impl DynamicReader<'_, '_> {
         self.packets.count(&outcome);
         if let Ok(segment) = &outcome {
             if segment.truncated > 0 {
-                self.payloads.count_cut(packet, &self.are_slices);
+                self.payloads.count_cut(packet, &self.reassembler.are_slices);
             } else {
                 self.payloads.empty += u64::from(segment.payload.is_empty());
             }
@@ -417,7 +419,7 @@ impl DynamicReader<'_, '_> {
         } else if let Err(SkipReason::EtherType(ether_type)) = outcome {
             self.ether_types.count(ether_type);
         } else if outcome == Err(SkipReason::InvalidHeaders) && packet.truncated() > 0 {
-            self.payloads.count_cut(packet, &self.are_slices);
+            self.payloads.count_cut(packet, &self.reassembler.are_slices);
         }
         if self.is_tracing {
             let segment = outcome.as_ref().ok().map(|segment| (segment, self.reassembler.trace(segment)));

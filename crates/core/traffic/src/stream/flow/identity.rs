@@ -67,12 +67,12 @@ impl Flow {
 
     /// Notes where a side is first seen, and whether its packets were captured at all.
     #[inline]
-    pub(in crate::stream) fn note_origin(&mut self, side: Endpoint, packet: &Packet<'_>) {
+    pub(in crate::stream) fn note_origin(&mut self, side: Endpoint, packet: &Packet<'_>, is_slice: bool) {
         let [low, high] = &mut self.networks;
         let network = if side == Endpoint::Low { low } else { high };
         if network.is_none() {
             *network = Some(Network::of(packet));
-            self.clocks.are_numbers_made_up |= TcpOutline::of(packet).is_some_and(|outline| outline.is_generated());
+            self.clocks.are_numbers_made_up |= is_slice || TcpOutline::of(packet).is_some_and(|it| it.is_generated());
         }
     }
 

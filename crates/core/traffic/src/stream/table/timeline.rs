@@ -80,7 +80,7 @@ impl Reassembler {
         let (key, side) = Key::of(around.segment);
         let flow = self.find(key).and_then(|slot| self.flow(slot));
         match around.step {
-            _ if flow.is_some_and(|flow| flow.clocks.are_numbers_made_up) => None,
+            _ if self.is_from_slice(around.segment) || flow.is_some_and(|flow| flow.clocks.are_numbers_made_up) => None,
             Some(step) if step < -TOLERANCE => {
                 let acknowledged = flow?.clocks.acknowledged_by(side, around.segment)?;
                 around.shift_if_behind(acknowledged.since(around.segment.time), step)
