@@ -113,6 +113,8 @@ fn directions_with_different_clocks_give_no_latency() {
         assert_eq!(said.unknown_beside(&truth, &case), truth.latencies.len(), "{case}");
         assert!(said.notes.contains("the clocks of the two directions differ"), "{case}: {}", said.notes);
         assert_eq!(said.closers(), truth.closers(), "{case}");
+        let slice = kafkascope(&["slice", "-o", "-"]).arg(said.file.path()).output().unwrap().stdout;
+        assert_eq!(Said::of_file(&slice).latencies, said.latencies, "the slice of {case}");
     }
 }
 

@@ -8,6 +8,9 @@ pub const PLACEHOLDER_COMMENT: &str = "Placeholder request that gives the next r
 /// The comment on the first packet of a message whose records `encode` didn't get.
 pub const RECORDS_NOT_LOGGED_COMMENT: &str = "The real message had records, which the request log leaves out.";
 
+/// The comment on the first packet of a response in a slice, if its latency is unknown. Generated packets can't show why.
+pub(crate) const UNTIMED_COMMENT: &str = "The clock of the original capture gave this exchange no duration.";
+
 /// The comment on a file whose packets were generated from messages.
 pub(crate) const SYNTHETIC_COMMENT: &str = "Synthetic packets generated from Kafka messages. Addresses, ports, timestamps \
                                             and payloads are from the original capture, other header fields aren't.";

@@ -9,6 +9,7 @@ use super::legs::Urgency;
 use super::proxy::{ProxyCounters, ProxyHandshakes};
 use super::shared::{Counters, MessageSink, Options, Shared};
 use super::unanswered::OpenRequests;
+use crate::capture::own_comments::UNTIMED_COMMENT;
 use crate::capture::{
     Captures, LinkType, Load, Names, Notice, NoticeKind, Overlap, Packet, PacketCounters, PayloadCounters, Segments,
     SkipReason, Spool, Tally, TcpOutline, quoted_segment, undecoded_udp_port,
@@ -376,7 +377,11 @@ impl DynamicReader<'_, '_> {
         let shared = &mut tls_stage.sink_mut().shared;
         shared.set_time(time);
         for comment in packet.comments.clone() {
-            shared.comment(packet.number, &comment);
+            if comment == UNTIMED_COMMENT {
+                self.reassembler.doubt_time(packet.number);
+            } else {
+                shared.comment(packet.number, &comment);
+            }
         }
         if !packet.secrets.is_empty() {
             tls_stage.learn(packet.secrets);

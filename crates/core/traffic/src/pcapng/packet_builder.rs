@@ -7,7 +7,7 @@ use kafkascope_protocol::protocol::Side;
 
 use super::generated_tcp::opposite;
 use super::{GeneratedTcp, Resolution, commented_section_header, interface};
-use crate::capture::own_comments::SYNTHETIC_COMMENT;
+use crate::capture::own_comments::{SYNTHETIC_COMMENT, UNTIMED_COMMENT};
 use crate::capture::{Generator, LinkType};
 use crate::conversation::{ConnectionEvent, ConnectionEventKind, Message};
 use crate::stream::ConnectionId;
@@ -83,8 +83,11 @@ impl PacketBuilder {
         // Comments of a packet with several messages are only written once.
         let (previous, written) = std::mem::take(&mut self.last);
         let is_shared = message.packets.contains(&previous);
-        let comments: Vec<String> =
+        let mut comments: Vec<String> =
             comments.iter().filter(|comment| !is_shared || !written.contains(comment)).cloned().collect();
+        if message.request.is_some_and(|answered| answered.timing.is_untimed) {
+            comments.push(UNTIMED_COMMENT.to_owned());
+        }
         let mut unwritten = comments.as_slice();
         let frame_chunks = message.frame_chunks();
         let mut offset = message.stream_offset;

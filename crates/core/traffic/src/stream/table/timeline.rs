@@ -75,6 +75,12 @@ impl Reassembler {
         previous.map_or(time, |previous| time.max(previous))
     }
 
+    /// Says that the timestamp of the next packet was contradicted in the capture that it was copied from.
+    pub(crate) fn doubt_time(&mut self, packet: u64) {
+        self.counters.contradicted_timestamps += 1;
+        self.timeline.last_untimed = Some(packet);
+    }
+
     /// Looks for a segment of the other side that proves this one to be stamped too late or too early.
     fn find_shift(&self, around: &Surroundings<'_>) -> Option<Shift> {
         let (key, side) = Key::of(around.segment);
