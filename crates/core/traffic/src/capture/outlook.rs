@@ -40,14 +40,14 @@ pub(super) struct Lookout {
     previous: Time,
     /// The last packet that is near a step back.
     irregular_until: u64,
-    /// The last packet that was skimmed, and the last that was parsed. Both with the offset of their end.
-    skimmed: (u64, u64),
-    parsed: (u64, u64),
+    /// The last packet that was skimmed, and the last that was parsed.
+    skimmed: Position,
+    parsed: Position,
     pub(super) outlook: Outlook,
 }
 
 /// The place of a packet in its file.
-#[derive(Clone, Copy)]
+#[derive(Debug, Default, Clone, Copy)]
 pub(super) struct Position {
     pub(super) number: u64,
     pub(super) time: Time,
@@ -63,7 +63,7 @@ impl Lookout {
         if step < -TOLERANCE && number > 1 {
             self.irregular_until = self.irregular_until.max(number + PACKETS);
         }
-        number <= self.irregular_until || step > TOLERANCE && is_due(self.skimmed, number, None)
+        number <= self.irregular_until || step > TOLERANCE && self.skimmed.number < number + PACKETS / 2
     }
 
     /// Whether the packet is near a step back, as far as that has been found.
@@ -71,46 +71,41 @@ impl Lookout {
         number <= self.irregular_until
     }
 
-    /// Prepares the outlook for a packet. `following` has the packets after it, each with the bytes that its range is in.
-    pub(super) fn look<'b>(&mut self, at: Position, following: impl Iterator<Item = (PacketRange, &'b [u8])> + Clone) {
+    /// Prepares the outlook for a packet. `packets_from` returns the packets from an offset on, each with the bytes that
+    /// its range is in.
+    pub(super) fn look<'b, I>(&mut self, at: Position, packets_from: impl Fn(u64) -> I)
+    where
+        I: Iterator<Item = (PacketRange, &'b [u8])>,
+    {
         (self.outlook.number, self.outlook.time) = (at.number, at.time);
-        if is_due(self.skimmed, at.number, Some(at.end)) {
-            self.skim(at, following.clone());
+        if self.skimmed.number <= at.number {
+            self.skimmed = at;
         }
-        if !self.is_irregular(at.number) {
-            self.outlook.segments.clear();
-        } else if is_due(self.parsed, at.number, Some(at.end)) {
-            self.parse(at, following);
-        }
-    }
-
-    fn skim<'b>(&mut self, at: Position, following: impl Iterator<Item = (PacketRange, &'b [u8])>) {
-        let mut previous = at.time;
-        self.skimmed = (at.number, at.end);
-        for (number, (range, _)) in (at.number + 1..=at.number + PACKETS).zip(following) {
-            if previous.since(range.time) > TOLERANCE {
+        let unskimmed = self.skimmed.number + 1..=at.number + PACKETS;
+        for (number, (range, _)) in unskimmed.zip(packets_from(self.skimmed.end)) {
+            if self.skimmed.time.since(range.time) > TOLERANCE {
                 self.irregular_until = number + PACKETS;
             }
-            previous = range.time;
-            self.skimmed = (number, self.skimmed.1 + range.total as u64);
+            self.skimmed = Position { number, time: range.time, end: self.skimmed.end + range.total as u64 };
+        }
+        let is_used_up = self.parsed.number < at.number + PACKETS / 2 && self.parsed.end < at.end + BYTES as u64 / 2;
+        if !self.is_irregular(at.number) {
+            self.outlook.segments.clear();
+        } else if is_used_up {
+            self.parse(at, packets_from(at.end));
         }
     }
 
     fn parse<'b>(&mut self, at: Position, following: impl Iterator<Item = (PacketRange, &'b [u8])>) {
         self.outlook.segments.clear();
-        self.parsed = (at.number, at.end);
+        self.parsed = at;
         for (number, (range, bytes)) in (at.number + 1..=at.number + PACKETS).zip(following) {
             let packet = Packet::again(range.link, bytes.get(range.data).unwrap_or_default(), range.original_length);
             if let Ok(segment) = segment(&Packet { number, time: range.time, ..packet }) {
                 let truncated = segment.truncated + segment.payload.len() as u32;
                 self.outlook.segments.push(Segment { payload: &[], truncated, ..segment });
             }
-            self.parsed = (number, self.parsed.1 + range.total as u64);
+            self.parsed = Position { number, time: range.time, end: self.parsed.end + range.total as u64 };
         }
     }
-}
-
-/// Whether less than half of the distance is left up to the last packet that was looked at.
-fn is_due((last, last_end): (u64, u64), number: u64, end: Option<u64>) -> bool {
-    last < number + PACKETS / 2 && end.is_none_or(|end| last_end < end + BYTES as u64 / 2)
 }

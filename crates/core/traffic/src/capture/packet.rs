@@ -75,7 +75,6 @@ pub struct Packet<'a> {
 }
 
 /// A packet in the reader's window. Ranges are relative to the start of the window.
-#[derive(Clone)]
 pub(super) struct PacketRange {
     pub(super) data: Range<usize>,
     pub(super) options: Range<usize>,

@@ -207,10 +207,13 @@ impl<R: Read> CaptureReader<R> {
             let range = self.pcap.as_ref().map_or_else(|| self.pcapng.peek(bytes), |pcap| pcap.peek(bytes))?;
             Some((range, bytes))
         };
-        let first = bytes.get(range.total..end.min(bytes.len())).and_then(peek);
-        let following = std::iter::successors(first, |(range, bytes)| peek(bytes.get(range.total..)?));
+        let packets_from = |offset: u64| {
+            let start = offset.saturating_sub(self.window.offset()) as usize;
+            let first = bytes.get(start..end.min(bytes.len())).and_then(peek);
+            std::iter::successors(first, move |(range, bytes)| peek(bytes.get(range.total..)?))
+        };
         let at = Position { number: self.last_number, time: range.time, end: self.offset() };
-        self.lookout.look(at, following);
+        self.lookout.look(at, packets_from);
         self.lookout.outlook.has_invalid_fraction = range.is_time_invalid;
         range.is_time_invalid || self.lookout.is_irregular(self.last_number)
     }

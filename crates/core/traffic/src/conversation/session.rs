@@ -259,7 +259,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
 
     /// Says for each capture whether it is a slice of messages.
     pub(crate) fn use_slices(&mut self, are_slices: Vec<bool>) {
-        self.reassembler.are_slices = are_slices;
+        *self.reassembler.are_slices() = are_slices;
     }
 
     /// Attaches names of hosts and interfaces to messages.
@@ -392,7 +392,7 @@ impl DynamicReader<'_, '_> {
         self.packets.count(&outcome);
         if let Ok(segment) = &outcome {
             if segment.truncated > 0 {
-                self.payloads.count_cut(packet, &self.reassembler.are_slices);
+                self.payloads.count_cut(packet, self.reassembler.are_slices());
             } else {
                 self.payloads.empty += u64::from(segment.payload.is_empty());
             }
@@ -424,7 +424,7 @@ impl DynamicReader<'_, '_> {
         } else if let Err(SkipReason::EtherType(ether_type)) = outcome {
             self.ether_types.count(ether_type);
         } else if outcome == Err(SkipReason::InvalidHeaders) && packet.truncated() > 0 {
-            self.payloads.count_cut(packet, &self.reassembler.are_slices);
+            self.payloads.count_cut(packet, self.reassembler.are_slices());
         }
         if self.is_tracing {
             let segment = outcome.as_ref().ok().map(|segment| (segment, self.reassembler.trace(segment)));

@@ -230,7 +230,13 @@ impl HalfConnection {
 
     /// Whether a segment continues the stream, and nothing is buffered.
     pub(super) fn is_next(&self, sequence: u32) -> bool {
-        self.has_started() && !self.has_buffered() && sequence == self.expected()
+        self.is_expected(sequence) && !self.has_buffered()
+    }
+
+    /// Whether a segment starts with the next byte to deliver.
+    #[inline]
+    pub(super) fn is_expected(&self, sequence: u32) -> bool {
+        self.has_started() && sequence == self.expected()
     }
 
     /// Whether a segment may contain missing bytes that the stream waits for.

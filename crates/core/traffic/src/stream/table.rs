@@ -64,8 +64,6 @@ pub struct Reassembler {
     watcher: Watcher,
     anchors: Option<Vec<Anchor>>,
     pub(crate) log: DecisionLog,
-    /// For each capture, whether it is a slice of messages, whose packets were generated.
-    pub(crate) are_slices: Vec<bool>,
 }
 
 /// An entry of the table, which may be free.
@@ -157,14 +155,13 @@ impl Reassembler {
         self.counters.segments += 1;
         if let Some(slot) = self.slot(known, key, side, segment, sink) {
             self.last = slot;
-            let is_slice = self.is_from_slice(segment);
             let is_untimed = self.timeline.last_untimed == Some(segment.packet);
             self.with_flow(slot, sink, |flow, out| {
                 if is_untimed {
                     flow.doubt_time(segment.packet);
                 }
                 if let Some(packet) = packet {
-                    flow.note_origin(side, packet, is_slice);
+                    flow.note_origin(side, packet, &out.watcher.are_slices);
                     if flow.may_be_subflow() {
                         flow.follow_subflow(side, packet, out);
                     }
@@ -324,9 +321,9 @@ impl Reassembler {
         }
     }
 
-    #[inline]
-    fn is_from_slice(&self, segment: &Segment<'_>) -> bool {
-        self.are_slices.get(usize::from(segment.place.capture)) == Some(&true)
+    /// For each capture, whether it is a slice of messages, whose packets were generated.
+    pub(crate) fn are_slices(&mut self) -> &mut Vec<bool> {
+        &mut self.watcher.are_slices
     }
 
     fn flow(&self, slot: u32) -> Option<&Flow> {

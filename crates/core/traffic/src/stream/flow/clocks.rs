@@ -210,6 +210,7 @@ impl Newest {
 }
 
 /// Whether a sequence number is later than another. Numbers that are far apart belong to different connections.
+#[inline]
 pub(in crate::stream) fn is_after(number: u32, other: u32) -> bool {
     const MAX_DISTANCE: u32 = 16 << 20;
     (1..=MAX_DISTANCE).contains(&number.wrapping_sub(other))

@@ -49,6 +49,9 @@ impl Flow {
         if segment.syn {
             return self.is_replaced_by(side, segment);
         }
+        if half.is_expected(segment.sequence) {
+            return false;
+        }
         let is_far = !half.is_near(segment.sequence) || segment.acknowledgment.is_some_and(|next| !peer.is_near(next));
         is_far && self.distances(side, segment).all(|distance| distance > CLOSE)
     }
@@ -67,11 +70,12 @@ impl Flow {
 
     /// Notes where a side is first seen, and whether its packets were captured at all.
     #[inline]
-    pub(in crate::stream) fn note_origin(&mut self, side: Endpoint, packet: &Packet<'_>, is_slice: bool) {
+    pub(in crate::stream) fn note_origin(&mut self, side: Endpoint, packet: &Packet<'_>, are_slices: &[bool]) {
         let [low, high] = &mut self.networks;
         let network = if side == Endpoint::Low { low } else { high };
         if network.is_none() {
             *network = Some(Network::of(packet));
+            let is_slice = are_slices.get(usize::from(packet.place.capture)) == Some(&true);
             self.clocks.are_numbers_made_up |= is_slice || TcpOutline::of(packet).is_some_and(|it| it.is_generated());
         }
     }

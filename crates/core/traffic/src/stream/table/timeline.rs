@@ -85,8 +85,9 @@ impl Reassembler {
     fn find_shift(&self, around: &Surroundings<'_>) -> Option<Shift> {
         let (key, side) = Key::of(around.segment);
         let flow = self.find(key).and_then(|slot| self.flow(slot));
+        let is_slice = self.watcher.are_slices.get(usize::from(around.segment.place.capture)) == Some(&true);
         match around.step {
-            _ if self.is_from_slice(around.segment) || flow.is_some_and(|flow| flow.clocks.are_numbers_made_up) => None,
+            _ if is_slice || flow.is_some_and(|flow| flow.clocks.are_numbers_made_up) => None,
             Some(step) if step < -TOLERANCE => {
                 let acknowledged = flow?.clocks.acknowledged_by(side, around.segment)?;
                 around.shift_if_behind(acknowledged.since(around.segment.time), step)

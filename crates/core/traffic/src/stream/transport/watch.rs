@@ -32,6 +32,7 @@ pub(in crate::stream) struct Watcher {
     pub(in crate::stream) spans: Spans,
     /// The latest that a connection has shown. It is kept in any case too.
     pub(in crate::stream) skew: Option<Skew>,
+    pub(in crate::stream) are_slices: Vec<bool>,
     pub(super) voices: Voices,
 }
 
