@@ -183,3 +183,23 @@ fn shows_timestamps_and_headers() {
     let expected = r#"2023-11-14T23:13:20.000+01:00  [trace=t-0, ümläut="\x00\x01\xff", empty="", nul=null]  key-0"#;
     assert!(line.contains(expected), "{line}");
 }
+
+/// Most records are ruled out without being rendered. A field that only records have turns that off.
+#[test]
+fn a_search_for_text_finds_what_rendering_every_record_finds() {
+    let tour = kafkascope_testing::project_path("captures/tour.pcapng");
+    let records = |filter: &str| crate::stdout(&["records", "-q", "-v", "-f", filter, tour.to_str().unwrap()]);
+    let all = records("index>0");
+    let words: Vec<Vec<char>> = all.split_whitespace().map(|word| word.chars().collect()).collect();
+    let (mut random, mut found) = (fastrand::Rng::with_seed(1), 0);
+    for _ in 0..40 {
+        let word = &words[random.usize(..words.len())];
+        let start = random.usize(..word.len());
+        let part = String::from_iter(&word[start..word.len().min(start + random.usize(2..9))]).to_uppercase();
+        let quoted = kafkascope_query::filter::quote(&part);
+        let sieved = records(&quoted);
+        assert_eq!(sieved, records(&format!("{quoted} and (control or not control)")), "{quoted}");
+        found += usize::from(!sieved.is_empty());
+    }
+    assert!(found > 15, "{found}");
+}

@@ -121,9 +121,9 @@ pub fn is_unsafe(character: char) -> bool {
 
 /// Whether a text has only ASCII letters, digits, punctuation and spaces.
 #[inline]
-pub fn is_printable_ascii(text: &str) -> bool {
+pub fn is_printable_ascii(text: impl AsRef<[u8]>) -> bool {
     // Without an early exit, the compiler tests many bytes at once.
-    text.bytes().fold(true, |is_printable, byte| is_printable & matches!(byte, b' '..=b'~'))
+    text.as_ref().iter().fold(true, |is_printable, byte| is_printable & matches!(byte, b' '..=b'~'))
 }
 
 /// Replaces characters that a terminal may act on with spaces.

@@ -45,6 +45,7 @@ mod role;
 mod rows;
 mod set;
 mod sides;
+mod sieve;
 mod time;
 mod time_bounds;
 mod topic;

@@ -14,19 +14,35 @@ use crate::acquired::Delivery;
 use crate::cell::Contents;
 use crate::names::code_name;
 
+/// A batch, and what its lines depend on.
+pub(crate) struct OfBatch<'b> {
+    pub(crate) catalog: &'b Catalog,
+    pub(crate) history: Option<&'b History>,
+    pub(crate) batch: &'b Batch,
+}
+
+impl OfBatch<'_> {
+    /// What the line of a record shows besides its place and contents. Each part ends with a line break.
+    pub(crate) fn remarks(&self, record: &Record) -> String {
+        let Self { catalog, history, batch } = *self;
+        let role = history.map_or("", |history| history.role.name());
+        let troubles: Vec<String> = troubles(catalog, history, batch).into_iter().flatten().collect();
+        let mut text = [role, "\n", &notes(&troubles, record), "\n"].concat();
+        // Without a filter, its line has the id.
+        if batch.has_inferred_topic {
+            text.extend(batch.topic_id.map(|id| uuid_text(id) + "\n"));
+        }
+        text
+    }
+}
+
 /// What the line of a record shows beyond that of its message, in lower case. A line break separates the parts, so that
 /// no word matches across two of them. Keys and values are searched as they are shown: decoded, and without secrets.
-pub(crate) fn searchable(catalog: &Catalog, history: Option<&History>, batch: &Batch, record: &Record) -> String {
-    let role = history.map_or("", |history| history.role.name());
+pub(crate) fn searchable(of_batch: &OfBatch<'_>, record: &Record) -> String {
     let offset = record.offset.map_or_else(|| "?".to_owned(), |offset| offset.to_string());
-    let of_batch: Vec<String> = troubles(catalog, history, batch).into_iter().flatten().collect();
-    let mut text = format!("{role}\n{}@{offset}\n{}\n", partition(batch), notes(&of_batch, record));
-    // Without a filter, its line has the id.
-    if batch.has_inferred_topic {
-        text.extend(batch.topic_id.map(|id| uuid_text(id) + "\n"));
-    }
+    let mut text = [&of_batch.remarks(record), &*partition(of_batch.batch), "@", &offset, "\n"].concat();
     if let Some(control) = record.control {
-        text.push_str(&marker(catalog, control));
+        text.push_str(&marker(of_batch.catalog, control));
         return text.to_lowercase();
     }
     text.push_str(&headers(record));

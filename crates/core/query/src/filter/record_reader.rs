@@ -18,6 +18,7 @@ use kafkascope_traffic::conversation::Message;
 
 use super::record::{RecordHead, part_of};
 use super::rows::{RowFilter, RowValues};
+use super::sieve::Sieve;
 use super::{ConditionSet, Elements, EmptyRow, RowData, Unsearched};
 use crate::acquired::Acquisitions;
 use crate::batch::history::History;
@@ -65,6 +66,7 @@ pub fn read<'m, 'p>(
         selection: Selection {
             filter: Some(filter).filter(|filter| !filter.accepts_all()),
             contents: filter.contents(options),
+            sieve: filter.sieve(),
             outside_of_record: ConditionSet::EMPTY,
             has_selected: false,
             waiting: Vec::new(),
@@ -128,6 +130,7 @@ struct Internal {
 struct Selection<'m, 'p> {
     filter: Option<RowFilter<'m>>,
     contents: Option<super::Contents<'m, 'p>>,
+    sieve: Option<Sieve<'m>>,
     /// The conditions on contents that the header of the current batch meets.
     outside_of_record: ConditionSet,
     /// A record of the current batch was selected.
@@ -306,7 +309,8 @@ impl<'p> Reader<'_, '_, 'p> {
 
     #[inline]
     fn end_record(&mut self) {
-        let searchable = || text::searchable(self.options.catalog, self.history, &self.batch, &self.record);
+        let of_batch = text::OfBatch { catalog: self.options.catalog, history: self.history, batch: &self.batch };
+        let searchable = || text::searchable(&of_batch, &self.record);
         let words = self.selection.filter.map_or(ConditionSet::EMPTY, |filter| filter.words_in(searchable));
         if self.selects(words) {
             self.pass_on_record();
@@ -510,7 +514,11 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
             contents.schema_record(record, parts);
         }
         // Unless the filter needs all of it, a record is only copied and decoded if it is selected.
-        let is_decided = !self.selection.filter.is_some_and(|filter| filter.needs_whole_records());
+        let of_batch = text::OfBatch { catalog: self.options.catalog, history: self.history, batch: &self.batch };
+        let is_decided = match (&mut self.selection.sieve, parts) {
+            (Some(sieve), [None, None]) => sieve.rules_out(&of_batch, &self.record, record),
+            _ => !self.selection.filter.is_some_and(|filter| filter.needs_whole_records()),
+        };
         if is_decided && !self.selects(ConditionSet::EMPTY) {
             return;
         }

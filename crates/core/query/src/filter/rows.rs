@@ -14,6 +14,7 @@ use super::elements::Surroundings;
 use super::evaluation::Evaluation;
 use super::field::{BatchValue, Extent};
 use super::role::Topic;
+use super::sieve::Sieve;
 use super::topic::Topics;
 use super::{Condition, ConditionSet, Conditions, Elements, Field, Filter, RowData, RowKind, Tree, Unsearched};
 use crate::fetch_groups::GroupsOfFetch;
@@ -255,6 +256,12 @@ impl<'f> RowFilter<'f> {
     /// Whether each record has to be copied and decoded before it can be judged.
     pub(crate) fn needs_whole_records(&self) -> bool {
         self.searches_records() || !self.bits.only_of_record.is_empty()
+    }
+
+    /// Set if only their text keeps records from being judged without a copy.
+    pub(super) fn sieve(&self) -> Option<Sieve<'f>> {
+        let (filter, _) = self.filter?;
+        if self.searches_records() && self.bits.only_of_record.is_empty() { Sieve::new(filter) } else { None }
     }
 
     /// Whether records can only be judged at the end of their batch. Only then are its counts known.
