@@ -99,8 +99,11 @@ fn run(line: &CommandLine, terminal: Terminal) -> anyhow::Result<End> {
     if line.asks_for_fields() {
         return context.output.print(&filter::fields());
     }
-    let lacks_output = matches!(line.command, Command::Slice(_)) && line.common.output.is_none();
-    dispatch(&line.command, &mut context).map_err(|error| context.input.with_advice(error, lacks_output))
+    let options = stray_words::Options {
+        lacks_output: matches!(line.command, Command::Slice(_) | Command::Export(_)) && line.common.output.is_none(),
+        by: if let Command::Stats(stats) = &line.command { &stats.by } else { &[] },
+    };
+    dispatch(&line.command, &mut context).map_err(|error| context.input.with_advice(error, options))
 }
 
 /// Only `proxy` changes the context, to protect the files that a client's settings name.

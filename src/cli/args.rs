@@ -81,6 +81,14 @@ impl CommandLine {
         }
     }
 
+    /// The file of `--config`.
+    pub(super) fn settings_file(&self) -> Option<&std::path::Path> {
+        match &self.command {
+            Command::Schema(SchemaCommand::Fetch(fetch)) => fetch.config.as_deref(),
+            _ => self.common.config.as_deref(),
+        }
+    }
+
     /// Whether `--json` has yet to be replaced by the command or format that writes JSON.
     pub(super) fn asks_for_json(&self) -> bool {
         let is_own = matches!(self.command, Command::Schema(SchemaCommand::Show { .. } | SchemaCommand::Error { .. }));

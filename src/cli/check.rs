@@ -21,7 +21,7 @@ pub(super) fn run(arguments: &CheckArgs, context: &Context) -> anyhow::Result<En
     if arguments.list {
         return context.output.print(&findings::list());
     }
-    let mut thresholds = context.input.settings()?.thresholds;
+    let mut thresholds = context.input.settings.config.thresholds.clone();
     for (name, number) in &arguments.set {
         thresholds.set(name, *number).map_err(anyhow::Error::msg)?;
     }

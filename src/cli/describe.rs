@@ -27,7 +27,7 @@ pub(super) fn run(arguments: &DescribeArgs, context: &Context) -> anyhow::Result
         scope: arguments.scope.scope(),
         format: arguments.format,
         all: arguments.all,
-        thresholds: context.input.settings()?.thresholds,
+        thresholds: context.input.settings.config.thresholds.clone(),
         subject: context.input.subject(),
         files: typed_files(context),
     };

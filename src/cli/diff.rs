@@ -72,7 +72,7 @@ fn name(path: &Path) -> String {
 
 fn captures(files: &[PathBuf; 2], options: &DiffOptions, context: &Context) -> anyhow::Result<(String, End)> {
     let format = options.format;
-    let (thresholds, snapshots) = (context.input.settings()?.thresholds, RefCell::new(Vec::new()));
+    let (thresholds, snapshots) = (context.input.settings.config.thresholds.clone(), RefCell::new(Vec::new()));
     let keep: reading::Write<'_> = &|input, options, _| {
         let (snapshot, summary) = Snapshot::read(input, (&thresholds, format), options)?;
         snapshots.borrow_mut().push(snapshot);

@@ -8,7 +8,7 @@ use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, anyhow, bail};
 use kafkascope_base::small_file;
-use kafkascope_config::{Config, ConfigError};
+use kafkascope_config::Settings;
 use kafkascope_inspect::pasted;
 use kafkascope_pages::html::Subject;
 use kafkascope_pipeline::Numbers;
@@ -67,8 +67,7 @@ pub(super) struct Input {
     /// Pasted keys and values have no topic, so the last `--decode` applies to them.
     pub(super) last_decode_rule: Option<String>,
 
-    /// The file of `--config`.
-    pub(super) settings_file: Option<PathBuf>,
+    pub(super) settings: &'static Settings,
     /// Gets the notes about the input.
     pub(super) terminal: Terminal,
 }
@@ -137,9 +136,9 @@ impl Input {
 
     /// Leads to an option or to `explain` if a command has failed because its input is no file, or has bytes instead of
     /// packets.
-    pub(super) fn with_advice(&self, error: anyhow::Error, lacks_output: bool) -> anyhow::Error {
+    pub(super) fn with_advice(&self, error: anyhow::Error, options: stray_words::Options<'_>) -> anyhow::Error {
         let filter = self.filter_options.text.as_deref();
-        if let Some(tip) = stray_words::tip(&self.files, filter, lacks_output, self.catalog, &error) {
+        if let Some(tip) = stray_words::tip(&self.files, filter, options, self.catalog, &error) {
             return anyhow!("{error:#}\ntip: {tip}");
         }
         let Some(OpenError::Capture { name, error: refusal }) = error.downcast_ref() else { return error };
@@ -188,11 +187,6 @@ impl Input {
             count: self.count,
             ..Preparation::new(self.catalog, self.decoding)
         })
-    }
-
-    /// Reads the settings file.
-    pub(super) fn settings(&self) -> Result<Config, ConfigError> {
-        Config::load(self.settings_file.as_deref(), |name| std::env::var_os(name))
     }
 
     /// The captures and the selected messages, for a web page.

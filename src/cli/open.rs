@@ -170,7 +170,7 @@ fn sentence(error: &anyhow::Error) -> String {
 }
 
 fn options(subject: Subject, context: &Context) -> anyhow::Result<tui::Options> {
-    let mut config = context.input.settings()?;
+    let mut config = context.input.settings.config.clone();
     if !context.terminal.is_interactive() {
         bail!("the terminal UI needs a terminal; to print messages, use `kafkascope list` or `kafkascope show`");
     }

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use kafkascope_base::user_info::arguments::hidden;
+use kafkascope_config::Settings;
 use kafkascope_formats::tables::Table;
 use kafkascope_pipeline::Numbers;
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
@@ -41,7 +42,8 @@ pub(super) fn context(line: &CommandLine, terminal: Terminal) -> anyhow::Result<
     #[cfg(not(windows))]
     let named = line.files.clone();
     let captures = if line.asks_for_fields() { named.clone() } else { expand_folders(&named)? };
-    let mut output = output(line, &captures, terminal)?;
+    let settings = settings(line)?;
+    let mut output = output(line, &captures, settings, terminal)?;
     if line.common.capture.follow && captures != named {
         terminal.note("--follow doesn't read files that are added to a folder later");
     }
@@ -50,12 +52,18 @@ pub(super) fn context(line: &CommandLine, terminal: Terminal) -> anyhow::Result<
     }
     // For `diff`, each folder is one side.
     let files = if matches!(line.command, Command::Diff(_)) { named } else { captures };
-    let input = input(line, files, terminal)?;
+    let input = input(line, files, settings, terminal)?;
     topics::check_client_config(line, &input, &mut output)?;
     Ok(Context { input, output, terminal })
 }
 
-fn output(line: &CommandLine, captures: &[PathBuf], terminal: Terminal) -> anyhow::Result<Output> {
+/// Reads the settings file. A mistake in it must not keep a user from the documentation.
+fn settings(line: &CommandLine) -> anyhow::Result<&'static Settings> {
+    let load = || Settings::load(line.settings_file(), |name| std::env::var_os(name));
+    Ok(Box::leak(Box::new(if line.prints_documentation() { Settings::default() } else { load()? })))
+}
+
+fn output(line: &CommandLine, captures: &[PathBuf], settings: &Settings, terminal: Terminal) -> anyhow::Result<Output> {
     let target = target(line, terminal);
     let results = if line.asks_for_fields() { Results::text() } else { Results::of(&line.command, target.file())? };
     if results.file_type == FileType::Json {
@@ -66,7 +74,7 @@ fn output(line: &CommandLine, captures: &[PathBuf], terminal: Terminal) -> anyho
     let is_warning = wrong_type.is_some() && json_notes::is_implied(&line.command);
     let mismatch = wrong_type.or_else(|| missing_compression(target.file()?));
 
-    let inputs = protected::files(line, captures, shows_records(line, terminal));
+    let inputs = protected::files(line, captures, settings);
     let guards = Guards { inputs, is_forced: line.common.force, terminal };
     let style = style(&line.common, &target, terminal);
     let output = Output::new(target, results.file_type, results.origin, guards, style);
@@ -109,8 +117,13 @@ fn style(common: &Common, target: &Target, terminal: Terminal) -> Style {
     }
 }
 
-fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow::Result<Input> {
-    let Common { capture, config, .. } = &line.common;
+fn input(
+    line: &CommandLine,
+    files: Vec<PathBuf>,
+    settings: &'static Settings,
+    terminal: Terminal,
+) -> anyhow::Result<Input> {
+    let Common { capture, .. } = &line.common;
     // Options for decoding may come from an alias, and must not keep a user from the documentation.
     let prints_documentation = line.prints_documentation();
     let schemas = if prints_documentation { &[] } else { line.common.schemas.as_slice() };
@@ -133,9 +146,7 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
     let decoders = if prints_documentation {
         Decoders::default()
     } else {
-        // A command that needs the settings reports an unreadable file as its error, so it gets no note about that.
-        let notes = Terminal { is_quiet: terminal.is_quiet || needs_settings(line, terminal), ..terminal };
-        values::decoders(&line.common.values, config.as_deref(), reads_records, notes)?
+        values::decoders(&line.common.values, &settings.values, reads_records)?
     };
     let decoders: &Decoders = Box::leak(Box::new(decoders));
     Ok(Input {
@@ -150,7 +161,7 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
         },
         has_host_names: capture.names,
         key_logs: capture.keylog.clone(),
-        topics: topics::sources(line, terminal)?,
+        topics: topics::sources(line, &settings.topics, terminal)?,
         numbers: numbers.to_vec(),
         limit: stream_limit(line, numbers_in_filter, filter.as_ref()),
         filter,
@@ -168,7 +179,7 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
         },
         has_registry: line.common.values.registry.is_some() || decoders.has_registry(),
         last_decode_rule: line.common.values.decode.last().cloned(),
-        settings_file: config.clone(),
+        settings,
         terminal,
     })
 }
@@ -183,19 +194,6 @@ fn stream_limit(line: &CommandLine, numbers: &[Numbers], filter: Option<&Filter>
         EndTime::new(move |first| to.resolve(first, &zone, &|_| None))
     });
     StreamLimit { message: Numbers::last_of(numbers), packet: Numbers::last_of(packets), time }
-}
-
-/// Whether a command fails if it can't read the settings.
-fn needs_settings(line: &CommandLine, terminal: Terminal) -> bool {
-    match &line.command {
-        Command::Open(_) | Command::Check(_) | Command::Describe(_) => true,
-        Command::Diff(_) => line.common.capture.message.is_empty(),
-        Command::Explain(explain) => explain.open,
-        Command::Live(LiveArgs { session, .. }) | Command::Proxy(ProxyArgs { session, .. }) => {
-            session.check || session.describe || !session.asks_to_print() && terminal.is_interactive()
-        }
-        _ => false,
-    }
 }
 
 /// The rows that the filter of a command selects, which decide what its names mean.

@@ -12,12 +12,20 @@ use kafkascope_traffic::capture::{OpenError, with_other_extension};
 use super::foreign_options::quoted;
 use super::tour;
 
-/// The tip for an error about one of the `files` that doesn't exist. `filter` is the text of `--filter`, and
-/// `lacks_output` says that `slice` has no `-o`.
+/// The options that a stray word may belong to.
+#[derive(Clone, Copy)]
+pub(super) struct Options<'l> {
+    /// The command is mostly used to write a file, but has no `-o`.
+    pub(super) lacks_output: bool,
+    /// The values of `stats --by`.
+    pub(super) by: &'l [String],
+}
+
+/// The tip for an error about one of the `files` that doesn't exist. `filter` is the text of `--filter`.
 pub(super) fn tip(
     files: &[PathBuf],
     filter: Option<&str>,
-    lacks_output: bool,
+    options: Options<'_>,
     catalog: &Catalog,
     error: &anyhow::Error,
 ) -> Option<String> {
@@ -38,7 +46,7 @@ pub(super) fn tip(
         ));
     }
     if looks_like_path(first) {
-        if lacks_output && matches!(files, [_, .., last] if last == Path::new(first)) {
+        if options.lacks_output && matches!(files, [_, .., last] if last == Path::new(first)) {
             return Some(format!("to write to this file, use: -o {}", quoted(first)));
         }
         let meant = with_other_extension(Path::new(first))?;
@@ -49,6 +57,10 @@ pub(super) fn tip(
     }
     if first == "any" || Path::new("/sys/class/net").join(first).is_symlink() {
         return Some(format!("to capture from this interface, use: -i {}", quoted(first)));
+    }
+    if !options.by.is_empty() && filter.is_none() && !missing.iter().any(|word| has_operator(word)) {
+        let typed = options.by.iter().map(String::as_str).chain(missing).filter(|field| !field.is_empty());
+        return Some(format!("to group by several fields, use: --by {}", quoted(&typed.collect::<Vec<_>>().join(","))));
     }
     let whole = filter.into_iter().chain(missing).collect::<Vec<_>>().join(" ");
     let parsed = Filter::parse(&whole, catalog, &Zone::default()).ok()?;

@@ -13,6 +13,16 @@ use super::help::commands_named;
 
 pub(super) const VERSION: &str = "for the version, use: kafkascope --version";
 
+/// Our options, and what other programs call them.
+const SYNONYMS: [(&str, &[&str]); 6] = [
+    ("by", &["group-by", "groupby"]),
+    ("sort", &["order-by"]),
+    ("from", &["since", "start", "start-time", "after"]),
+    ("to", &["until", "end", "end-time", "before"]),
+    ("filter", &["where", "grep", "query"]),
+    ("time-zone", &["tz"]),
+];
+
 /// Replaces the tips in an error about normalized arguments.
 pub(super) fn correct(mut error: clap::Error, root: &Command, arguments: &[OsString]) -> clap::Error {
     let words = arguments.get(1..).unwrap_or_default();
@@ -147,8 +157,13 @@ fn owners(root: &Command, typed: &str) -> Vec<String> {
 /// The name of the long option that was probably meant.
 fn mistyped<'c>(typed: &str, commands: &[&'c Command]) -> Option<&'c str> {
     let typed = typed.strip_prefix("--")?;
-    let names = commands.iter().flat_map(|command| options(command)).filter_map(Arg::get_long);
-    names.filter(|name| may_mean(typed, name)).min_by_key(|name| strsim::damerau_levenshtein(typed, name))
+    let names = || commands.iter().flat_map(|command| options(command)).filter_map(Arg::get_long);
+    let similar =
+        names().filter(|name| may_mean(typed, name)).min_by_key(|name| strsim::damerau_levenshtein(typed, name));
+    similar.or_else(|| {
+        let (ours, _) = SYNONYMS.iter().find(|(_, others)| others.contains(&typed))?;
+        names().find(|name| name == ours)
+    })
 }
 
 /// Whether a word is the start of a name, the name with more words, or the name with a slip of the finger.
@@ -197,6 +212,9 @@ mod tests {
             ("list --prot 1", "a similar argument exists: '--port'"),
             ("list --no-color", "a similar argument exists: '--color'"),
             ("list --output-file x", "a similar argument exists: '--output'"),
+            ("stats --group-by topic", "a similar argument exists: '--by'"),
+            ("list --since 5m", "a similar argument exists: '--from'"),
+            ("list --group-by topic", "`kafkascope list --help` lists the options"),
             ("list --short", "`kafkascope list --help` lists the options"),
             ("list --part 1", "`kafkascope list --help` lists the options"),
             ("records --key x", "`kafkascope records --help` lists the options"),

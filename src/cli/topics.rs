@@ -12,8 +12,6 @@ use anyhow::{Context, anyhow, bail};
 use kafkascope_base::threads;
 use kafkascope_base::units::counted;
 use kafkascope_base::user_info::user_info;
-use kafkascope_config::ConfigError;
-use kafkascope_config::topics::paths;
 use kafkascope_config::values::Setting;
 use kafkascope_live::TopicSaver;
 use kafkascope_pipeline::Summary;
@@ -36,7 +34,8 @@ pub(super) struct TopicSources {
     /// The arguments of `--topics`.
     sources: Vec<Source>,
     brokers: Arc<Brokers>,
-    settings_file: Option<PathBuf>,
+    /// The paths in the settings.
+    configured: &'static [Setting<PathBuf>],
     given: OnceLock<Pairs>,
     /// The command also has `--topic`, which is easily confused with `--topics`.
     pub(super) has_topic_option: bool,
@@ -67,14 +66,14 @@ impl TopicSources {
     pub(super) fn new(
         arguments: &[PathBuf],
         brokers: Brokers,
-        settings_file: Option<PathBuf>,
+        configured: &'static [Setting<PathBuf>],
         terminal: Terminal,
     ) -> anyhow::Result<Self> {
         let sources = arguments.iter().map(|argument| Source::parse(argument)).collect::<anyhow::Result<_>>()?;
         Ok(Self {
             sources,
             brokers: Arc::new(brokers),
-            settings_file,
+            configured,
             given: OnceLock::new(),
             has_topic_option: false,
             terminal,
@@ -118,7 +117,6 @@ impl TopicSources {
         if let Some(given) = self.given.get() {
             return Ok(given);
         }
-        let configured = configured(self.settings_file.as_deref())?;
         let read = |path: &Path, place: &str| {
             let pairs = topic_sources::read(path, catalog, options, keys);
             pairs.with_context(|| format!("{place}cannot take topic names from {}", path.display()))
@@ -146,7 +144,7 @@ impl TopicSources {
                 }
             }
         }
-        for Setting { value: path, place } in &configured {
+        for Setting { value: path, place } in self.configured {
             add(&path.display(), &read(path, &format!("{place}: "))?);
         }
         Ok(self.given.get_or_init(|| given))
@@ -236,14 +234,6 @@ impl TopicSources {
             let text = format!("{topics} only known by id; {advice}");
             self.terminal.note(&text);
         }
-    }
-}
-
-/// The paths in the settings. An unreadable file is reported by the commands that need it for more.
-pub(super) fn configured(settings_file: Option<&Path>) -> Result<Vec<Setting<PathBuf>>, ConfigError> {
-    match paths(settings_file, |name| std::env::var_os(name)) {
-        Err(ConfigError::Unreadable { .. }) => Ok(Vec::new()),
-        loaded => loaded,
     }
 }
 

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use anyhow::{Context, anyhow};
 use kafkascope_certificates::roots;
-use kafkascope_config::ConfigError;
 use kafkascope_config::registry::{Credentials, Location, Secret, Url};
 use kafkascope_config::values::ValueSettings;
 use kafkascope_protocol::dissect::Decoders;
@@ -13,40 +12,30 @@ use kafkascope_protocol::record_schemas::registry::Registry;
 use kafkascope_protocol::record_schemas::saved_registry::SavedRegistry;
 
 use super::args::ValueOptions;
-use super::terminal::Terminal;
 use crate::registry::{Client, Limits, RemoteRegistry};
 
 /// The rules of `--decode`. If the command `reads_records`, also those of the settings, and the registry. Makes no
 /// request.
 pub(super) fn decoders(
     options: &ValueOptions,
-    settings_file: Option<&Path>,
+    settings: &ValueSettings,
     reads_records: bool,
-    terminal: Terminal,
 ) -> anyhow::Result<Decoders> {
-    let settings = if reads_records { settings(settings_file, terminal)? } else { ValueSettings::default() };
     let mut decoders = Decoders::default();
-    for rule in &settings.rules {
+    // Any command refuses an invalid rule, but none reads schemas that it doesn't need.
+    for rule in settings.rules.iter().filter(|rule| reads_records || schema_file(&rule.value).is_none()) {
         decoders.add_in(&rule.value, &settings.folder).with_context(|| rule.place.to_string())?;
+    }
+    if !reads_records {
+        decoders = Decoders::default();
     }
     for rule in &options.decode {
         decoders.add(rule).with_context(|| format!("--decode {rule}"))?;
     }
-    if reads_records && let Some(registry) = registry(&settings, options)? {
+    if reads_records && let Some(registry) = registry(settings, options)? {
         decoders.set_registry(registry);
     }
     Ok(decoders)
-}
-
-/// Loads the settings. An unreadable file only causes a warning, because most commands don't need one.
-pub(super) fn settings(path: Option<&Path>, terminal: Terminal) -> anyhow::Result<ValueSettings> {
-    match ValueSettings::load(path, |name| std::env::var_os(name)) {
-        Err(error @ ConfigError::Unreadable { .. }) => {
-            terminal.note(&format!("{:#}", anyhow!(error)));
-            Ok(ValueSettings::default())
-        }
-        loaded => Ok(loaded?),
-    }
 }
 
 fn registry(settings: &ValueSettings, options: &ValueOptions) -> anyhow::Result<Option<Arc<dyn Registry>>> {
@@ -95,4 +84,12 @@ pub(super) fn client(
     });
     let client = Client::new(url, credentials, roots.transpose()?, limits);
     client.map_err(|why| anyhow!("invalid credentials for the registry: {why}"))
+}
+
+/// The file in a rule such as `orders=protobuf:order.proto#shop.Order`.
+pub(super) fn schema_file(rule: &str) -> Option<&str> {
+    match rule.split_once('=').map_or(rule, |(_, format)| format).split_once(':')? {
+        ("protobuf", file) => Some(file.rsplit_once('#').map_or(file, |(file, _)| file)),
+        (_, file) => Some(file),
+    }
 }

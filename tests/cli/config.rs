@@ -47,8 +47,9 @@ fn errors_in_configuration_have_line_numbers() {
     let (code, _, error) = run(&["open", "--config", "/no/such/file"], &[]);
     assert_eq!(code, Some(2));
     assert!(error.starts_with("kafkascope: cannot read the configuration /no/such/file: "), "{error}");
-    // Other commands ignore these settings.
-    assert_eq!(run(&["list", "--config", path], &[]).0, Some(0));
+    for command in ["list", "records", "check", "stats", "export", "packets"] {
+        assert_eq!(run(&[command, "--config", path], &[]), (Some(2), String::new(), expected.clone()), "{command}");
+    }
     // The default path.
     let default_folder = folder.path().join("kafkascope");
     fs::create_dir(&default_folder).unwrap();
@@ -57,4 +58,18 @@ fn errors_in_configuration_have_line_numbers() {
     let (code, _, error) = run(&["open"], &[("XDG_CONFIG_HOME", home), ("APPDATA", home)]);
     assert_eq!(code, Some(2));
     assert!(error.contains("config.toml:5: "), "{error}");
+}
+
+#[test]
+fn a_file_without_a_valid_line_is_no_key_log() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("keys");
+    let secret = format!("CLIENT_RANDOM {} {}", "ab".repeat(32), "cd".repeat(48));
+    let mixed = format!("security.protocol=SSL\n{secret}");
+    let accepted = ["", "\n", "# SSL/TLS secrets\n", "CLIENT_RAN", &secret, &mixed].map(|text| (text, 0));
+    for (text, code) in accepted.into_iter().chain([("a=b\n", 2), ("a=b", 2), ("# a\nCLIENT_RANDOM 1 2\n", 2)]) {
+        fs::write(&file, text).unwrap();
+        let (found, _, error) = run(&["list", "--keylog", file.to_str().unwrap()], &[]);
+        assert_eq!((found, error.contains("it is no key log")), (Some(code), code == 2), "{text:?}: {error}");
+    }
 }

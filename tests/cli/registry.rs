@@ -341,7 +341,6 @@ fn command_line_overrides_configured_rules() {
     assert_eq!((export(""), export(" --decode *=string")), (hex, string));
 }
 
-/// The terminal UI and `check` load two parts of the settings.
 #[cfg(target_os = "linux")]
 #[test]
 fn settings_can_come_from_a_pipe() {

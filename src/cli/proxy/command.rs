@@ -152,7 +152,7 @@ impl Report {
         let preparation = reading::prepare(traits(), context)?;
         let baseline = check::baseline(arguments.session.baseline.as_deref())?;
         Ok(Self {
-            thresholds: context.input.settings()?.thresholds,
+            thresholds: context.input.settings.config.thresholds.clone(),
             baseline,
             only: check::only(&arguments.session.only)?,
             all: arguments.all,

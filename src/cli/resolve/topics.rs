@@ -1,6 +1,9 @@
 //! Resolves `--topics` and `--client-config`. Nothing connects yet.
 
+use std::path::PathBuf;
+
 use anyhow::{anyhow, bail};
+use kafkascope_config::values::Setting;
 use kafkascope_proxy::client_config::SettingsFile;
 
 use crate::cli::args::{Command, CommandLine};
@@ -9,15 +12,18 @@ use crate::cli::output::Output;
 use crate::cli::terminal::Terminal;
 use crate::cli::topics::{Brokers, TopicSources};
 
-pub(super) fn sources(line: &CommandLine, terminal: Terminal) -> anyhow::Result<TopicSources> {
+pub(super) fn sources(
+    line: &CommandLine,
+    configured: &'static [Setting<PathBuf>],
+    terminal: Terminal,
+) -> anyhow::Result<TopicSources> {
     let capture = &line.common.capture;
-    let settings_file = line.common.config.clone();
     if line.prints_documentation() {
-        return TopicSources::new(&[], Brokers::default(), settings_file, terminal);
+        return TopicSources::new(&[], Brokers::default(), configured, terminal);
     }
     let file = capture.client_config.as_deref().map(SettingsFile::read).transpose().map_err(anyhow::Error::msg)?;
     let options = if let Command::Proxy(proxy) = &line.command { proxy.settings()? } else { Vec::new() };
-    let mut sources = TopicSources::new(&capture.topics, Brokers::new(file, options), settings_file, terminal)?;
+    let mut sources = TopicSources::new(&capture.topics, Brokers::new(file, options), configured, terminal)?;
     sources.has_topic_option = matches!(line.command, Command::Describe(_) | Command::Check(_));
     Ok(sources)
 }

@@ -21,12 +21,12 @@ const UNLISTED_HINT: &str = "tip: Apicurio lists one group, and before 3.2 at mo
                              artifacts; raise that setting, or use the URL with --registry";
 
 pub(super) fn run(arguments: &FetchArgs, context: &Context) -> anyhow::Result<End> {
-    let settings = values::settings(arguments.config.as_deref(), context.terminal)?;
+    let settings = &context.input.settings.values;
     let configured = settings.registry.as_ref().map(|setting| &setting.value);
     let Some(Location::Url(url)) = arguments.url.as_ref().or(configured) else {
         bail!("expected the URL of a schema registry, such as https://registry.example.com");
     };
-    let client = values::client(url, arguments.registry_ca.as_deref(), &settings, Limits::DOWNLOAD)?;
+    let client = values::client(url, arguments.registry_ca.as_deref(), settings, Limits::DOWNLOAD)?;
     interruption::handle_signals(None)?;
     let mut output = context.output.open()?;
     let count = Arc::new(AtomicUsize::new(0));

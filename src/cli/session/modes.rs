@@ -48,7 +48,7 @@ fn repeated_report(
     context: &Context,
 ) -> anyhow::Result<Printer> {
     let traits = FormatTraits::default();
-    let thresholds = context.input.settings()?.thresholds;
+    let thresholds = context.input.settings.config.thresholds.clone();
     if arguments.describe {
         return Ok(Printer::new(traits, move |input, options, out| describe::watch(input, &thresholds, options, out)));
     }

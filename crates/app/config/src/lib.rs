@@ -8,7 +8,6 @@ use std::ffi::OsString;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
 
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_findings::Thresholds;
@@ -19,6 +18,7 @@ use toml::de::{DeTable, DeValue};
 
 use self::keys::Keymap;
 use self::screen::{Arrangement, Background, ColorDepth, HexWidth};
+use self::values::{Setting, ValueSettings};
 
 pub mod action;
 pub mod keys;
@@ -26,10 +26,19 @@ pub mod registry;
 pub mod screen;
 #[cfg(test)]
 mod tests;
-pub mod topics;
+mod topics;
 pub mod values;
 
-/// Settings of the terminal UI.
+/// A settings file. It is always read whole, so that all commands refuse the same ones.
+#[derive(Debug, Default)]
+pub struct Settings {
+    pub config: Config,
+    pub values: ValueSettings,
+    /// As for `--topics`.
+    pub topics: Vec<Setting<PathBuf>>,
+}
+
+/// Settings of the terminal UI and of findings.
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a setting of its own")]
 pub struct Config {
@@ -105,14 +114,19 @@ const SECTIONS: [&str; 6] = ["check", "decode", "keys", "registry", "screen", "t
 const SCREEN: [&str; 10] =
     ["theme", "colors", "time", "layout", "hex-width", "decimal", "detail", "mouse", "history", "columns"];
 
-impl Config {
-    /// Loads the settings from a [file](Config::path).
+impl Settings {
+    /// Loads the settings from a [file](Settings::path).
     ///
     /// # Errors
     /// When the file can't be read or has invalid settings. Only the default file may be missing.
     pub fn load(given: Option<&Path>, variable: impl Fn(&str) -> Option<OsString>) -> Result<Self, ConfigError> {
-        let Some(path) = Self::path(given, variable) else { return Ok(Self::default()) };
-        Self::parse(&path.display().to_string(), &read(&path, given)?)
+        // In a container, the home folder may be that of another user, so that nothing in it is visible.
+        let Some(path) = Self::path(given, variable).filter(|path| given == Some(path) || path.exists()) else {
+            return Ok(Self::default());
+        };
+        let text = kafkascope_base::small_file::read_text(&path)
+            .map_err(|source| ConfigError::Unreadable { file: path.display().to_string(), source })?;
+        Self::parse(&path, &text)
     }
 
     /// Returns the given path, or else that of `kafkascope/config.toml` in the user's configuration folder.
@@ -122,20 +136,25 @@ impl Config {
         given.map(Path::to_owned).or_else(|| default_path(variable))
     }
 
-    fn parse(file: &str, text: &str) -> Result<Self, ConfigError> {
-        let reader = Reader { file, text };
-        let mut config = Self::default();
+    fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
+        let reader = Reader { file: &path.display().to_string(), text };
+        let folder = path.parent().unwrap_or(Path::new(""));
+        let (mut config, mut topics) = (Config::default(), Vec::new());
+        let mut values = ValueSettings { folder: folder.to_owned(), ..ValueSettings::default() };
         reader.sections(|section, table| {
             match section {
                 "check" => reader.check("", table, &mut config.thresholds)?,
+                "decode" => values.decode(reader, "", table)?,
                 "keys" => config.keymap = reader.keys(table)?,
+                "registry" => values.registry(reader, table)?,
                 "screen" => reader.screen(table, &mut config)?,
-                // `values` and `topics` read the others.
-                _ => {}
+                _ => topics = reader.topics(table, folder)?,
             }
             Ok(())
         })?;
-        Ok(config)
+        // Tables are sorted by key, but the last rule that matches applies.
+        values.rules.sort_by_key(|rule| rule.place.line);
+        Ok(Self { config, values, topics })
     }
 }
 
@@ -156,25 +175,6 @@ impl Default for Config {
             columns: Column::ALL.map(|(column, ..)| column).into(),
             thresholds: Thresholds::default(),
         }
-    }
-}
-
-/// Reads a settings file. If the default file is missing, its text is empty.
-fn read(path: &Path, given: Option<&Path>) -> Result<String, ConfigError> {
-    // Sections are loaded separately, but a pipe can only be read once.
-    static PIPE: OnceLock<(PathBuf, String)> = OnceLock::new();
-    if let Some((_, text)) = PIPE.get().filter(|(pipe, _)| pipe == path) {
-        return Ok(text.clone());
-    }
-    match kafkascope_base::small_file::read_text(path) {
-        Ok(text) => {
-            if !path.is_file() {
-                PIPE.get_or_init(|| (path.to_owned(), text.clone()));
-            }
-            Ok(text)
-        }
-        Err(error) if error.kind() == io::ErrorKind::NotFound && given != Some(path) => Ok(String::new()),
-        Err(source) => Err(ConfigError::Unreadable { file: path.display().to_string(), source }),
     }
 }
 

@@ -5,7 +5,7 @@ use super::action::Action;
 use super::*;
 
 fn parse(text: &str) -> Result<Config, String> {
-    Config::parse("config.toml", text).map_err(|error| error.to_string())
+    Settings::parse(Path::new("config.toml"), text).map(|all| all.config).map_err(|error| error.to_string())
 }
 
 #[test]
@@ -125,14 +125,14 @@ fn only_default_file_may_be_missing() {
     let file = folder.path().join("kafkascope").join("config.toml");
     let home = folder.path().as_os_str().to_owned();
     let variable = |name: &str| matches!(name, "XDG_CONFIG_HOME" | "APPDATA").then(|| home.clone());
-    assert!(Config::load(None, variable).is_ok());
-    let error = Config::load(Some(&file), variable).unwrap_err().to_string();
+    assert!(Settings::load(None, variable).is_ok());
+    let error = Settings::load(Some(&file), variable).unwrap_err().to_string();
     assert!(error.starts_with("cannot read the configuration ") && error.ends_with("config.toml"), "{error}");
     fs::create_dir(file.parent().unwrap()).unwrap();
     fs::write(&file, "[screen]\nmouse = false\n").unwrap();
-    assert!(!Config::load(None, variable).unwrap().mouse);
-    assert!(!Config::load(Some(&file), |_| None).unwrap().mouse);
-    assert!(Config::load(Some(Path::new("")), |_| None).unwrap().mouse, "an empty name means the default");
+    assert!(!Settings::load(None, variable).unwrap().config.mouse);
+    assert!(!Settings::load(Some(&file), |_| None).unwrap().config.mouse);
+    assert!(Settings::load(Some(Path::new("")), |_| None).unwrap().config.mouse, "an empty name means the default");
 }
 
 #[test]

@@ -1,19 +1,17 @@
 //! The sections `[decode]` and `[registry]`: formats and schemas of keys and values.
 
-use std::ffi::OsString;
 use std::fmt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{Config, ConfigError, Reader, read};
+use super::{ConfigError, Reader};
 use crate::registry::{Credentials, Location, Secret, Url};
 
 const REGISTRY: [&str; 7] = ["url", "ca", "user", "password", "token", "cluster", "identity-pool"];
 
-/// Settings for keys and values. They are loaded apart from [`Config`], so that a command doesn't fail because of
-/// sections that it doesn't use.
+/// Settings for keys and values.
 #[derive(Debug, Default)]
 pub struct ValueSettings {
     /// That of the settings file. Paths in rules are relative to it.
@@ -37,7 +35,7 @@ pub struct Setting<T> {
 #[derive(Debug, Clone)]
 pub struct Place {
     file: String,
-    line: usize,
+    pub(super) line: usize,
 }
 
 impl fmt::Display for Place {
@@ -47,31 +45,8 @@ impl fmt::Display for Place {
 }
 
 impl ValueSettings {
-    /// Like [`Config::load`].
-    pub fn load(given: Option<&Path>, variable: impl Fn(&str) -> Option<OsString>) -> Result<Self, ConfigError> {
-        let Some(path) = Config::path(given, variable) else { return Ok(Self::default()) };
-        Self::parse(&path, &read(&path, given)?)
-    }
-
-    fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
-        let mut settings = Self { folder: path.parent().map(Path::to_owned).unwrap_or_default(), ..Self::default() };
-        // Not even syntax errors matter in a file that is only about other things.
-        if !text.contains("registry") && !text.contains("decode") {
-            return Ok(settings);
-        }
-        let reader = Reader { file: &path.display().to_string(), text };
-        reader.sections(|section, table| match section {
-            "decode" => settings.decode(reader, "", table),
-            "registry" => settings.registry(reader, table),
-            _ => Ok(()),
-        })?;
-        // Tables are sorted by key, but the last rule that matches applies.
-        settings.rules.sort_by_key(|rule| rule.place.line);
-        Ok(settings)
-    }
-
     /// Unless a topic with dots is quoted, TOML makes a table of its start.
-    fn decode(&mut self, reader: Reader<'_>, prefix: &str, table: &DeTable<'_>) -> Result<(), ConfigError> {
+    pub(super) fn decode(&mut self, reader: Reader<'_>, prefix: &str, table: &DeTable<'_>) -> Result<(), ConfigError> {
         let mut entries: Vec<_> = table.iter().collect();
         entries.sort_by_key(|(key, _)| key.span().start);
         for (key, value) in entries {
@@ -86,7 +61,7 @@ impl ValueSettings {
         Ok(())
     }
 
-    fn registry(&mut self, reader: Reader<'_>, table: &DeTable<'_>) -> Result<(), ConfigError> {
+    pub(super) fn registry(&mut self, reader: Reader<'_>, table: &DeTable<'_>) -> Result<(), ConfigError> {
         for (key, value) in table {
             let name = reader.known("setting", key.get_ref(), key.span(), &REGISTRY)?;
             let (text, place) = (string(reader, name, value)?, place(reader, value));
@@ -126,10 +101,13 @@ pub(super) fn place(reader: Reader<'_>, value: &Spanned<DeValue<'_>>) -> Place {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use super::*;
+    use crate::Settings;
 
     fn parse(text: &str) -> Result<ValueSettings, String> {
-        ValueSettings::parse(Path::new("etc/config.toml"), text).map_err(|error| error.to_string())
+        Settings::parse(Path::new("etc/config.toml"), text).map(|all| all.values).map_err(|error| error.to_string())
     }
 
     #[test]
@@ -145,13 +123,6 @@ mod tests {
         let settings = parse("[registry]\nurl = 'registry.json'\nca = 'ca.pem'").unwrap();
         assert_eq!(settings.registry.unwrap().value.file(), Some(Path::new("etc/registry.json")));
         assert_eq!(settings.ca.unwrap().value, Path::new("etc/ca.pem"));
-    }
-
-    #[test]
-    fn ignores_other_sections() {
-        assert!(parse("[screen\n").is_ok());
-        assert!(parse("[screen]\ntheme = 1\n[decode]").is_ok());
-        assert!(Config::parse("config.toml", "[decode]\na = 'hex'\n[registry]\nurl = 'none'").is_ok());
     }
 
     #[test]

@@ -119,7 +119,8 @@ impl FromStr for Zone {
             _ if name.starts_with(['+', '-']) => {
                 fixed(name).ok_or("invalid offset; expected a format like +02:00 or -0530")?
             }
-            _ => TimeZone::get(name).map_err(|error| error.to_string())?,
+            _ => TimeZone::get(name)
+                .map_err(|_| "unknown time zone; expected a name such as Europe/Berlin, or +02:00")?,
         };
         Ok(Self { zone: Some(zone), name: name.to_owned() })
     }

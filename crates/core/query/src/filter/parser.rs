@@ -166,8 +166,10 @@ fn tokens(text: &str) -> Result<Vec<(Token<'_>, Range<usize>)>, FilterError> {
     let (mut tokens, mut rest) = (Vec::new(), text.trim_start());
     while !rest.is_empty() {
         let start = text.len() - rest.len();
-        if let Some(message) = rest.get(..3).filter(|start| start.ends_with("==")).and_then(hints::operator) {
-            return Err(FilterError { text: text.into(), message, at: start..start + 3 });
+        if let Some(symbol) = ["===", "!==", "<>"].into_iter().find(|symbol| rest.starts_with(symbol))
+            && let Some(message) = hints::operator(symbol)
+        {
+            return Err(FilterError { text: text.into(), message, at: start..start + symbol.len() });
         }
         let Ok((after, token)) = token(rest) else {
             let first = rest.chars().next().unwrap_or_default();

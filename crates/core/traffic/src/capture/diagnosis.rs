@@ -62,6 +62,9 @@ pub(super) fn not_a_capture(bytes: &[u8]) -> CaptureError {
         [b'P', b'K', 3, 4, ..] => Unrelated("a zip archive; unpack it with: unzip FILE"),
         [0x7f, b'E', b'L', b'F', ..] => Unrelated("a program"),
         _ if KEY_LOG.iter().any(|start| bytes.starts_with(start)) => Unrelated("a TLS key log"),
+        [b'{' | b'[', ..] if contains(start, b"\"api\"") && contains(start, b"\"type\"") => {
+            Unrelated("messages as JSON; make a capture of them with: kafkascope encode --format pcapng FILE -o OUT")
+        }
         _ if is_text(bytes) && has_hex_dump(start) => {
             Explainable("a hex dump; decode it with: kafkascope explain -r FILE")
         }

@@ -66,6 +66,7 @@ fn reports_where_the_error_is() {
         ("transactionalId > 5", 18..19, "transactionalId is text"),
         ("value.total in {1.5..3}", 16..22, "a range needs whole numbers"),
         ("replicaNodes in {3..1}", 17..21, "expected a rising range"),
+        ("topic <> a", 6..8, "<> isn't supported; use !="),
         ("topic > a", 6..7, "topic doesn't support this operator"),
         ("client = 10.0.0", 9..15, "expected an address"),
     ] {

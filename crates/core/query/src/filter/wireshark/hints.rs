@@ -64,6 +64,7 @@ pub(in super::super) fn operator(word: &str) -> Option<String> {
     let hint = match word {
         "===" | "all_eq" | "all" => "== holds if any value is equal, and != if none is",
         "!==" | "any_ne" => "combine < and > with or; error selects messages with any error",
+        "<>" => "use !=",
         "^^" | "xor" => "write (a or b) and not (a and b)",
         "&" | "bitwise_and" => "join conditions with &&; for TCP flags, run `kafkascope packets`",
         "lower" | "upper" | "string" => "matches ignores case in Wireshark's fields",

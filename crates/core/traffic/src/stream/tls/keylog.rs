@@ -91,6 +91,8 @@ pub struct KeyLog {
     has_sources: bool,
     /// Number of secrets learned so far.
     learned: u64,
+    /// Lines with a secret or with hello messages, whether they are needed or not.
+    valid_lines: u64,
     invalid_lines: u64,
 }
 
@@ -137,16 +139,23 @@ impl KeyLog {
     /// Reads a key log. A regular file is read on as it grows, whenever secrets are missing.
     ///
     /// # Errors
-    /// When it can't be read, is a capture file, or is a pipe or device that doesn't end.
+    /// When it can't be read, has invalid lines and no valid one, or is a pipe or device that doesn't end.
     pub fn add_file(&mut self, path: &Path) -> io::Result<()> {
+        let (valid_before, invalid_before) = (self.valid_lines, self.invalid_lines);
+        let mut has_invalid_end = false;
         if std::fs::metadata(path)?.is_file() {
             File::open(path)?;
             if Captures::new().add_file(path, Reread::No).is_ok() {
                 return Err(io::Error::new(io::ErrorKind::InvalidData, "it is a capture, not a key log"));
             }
             self.follow(path);
+            has_invalid_end = self.files.last().is_some_and(|file| !may_begin_line(&file.partial_line));
         } else {
             self.add(&kafkascope_base::small_file::read(path, MAX_PIPE)?);
+        }
+        if self.valid_lines == valid_before && (self.invalid_lines > invalid_before || has_invalid_end) {
+            let why = "it is no key log: no line has a label such as CLIENT_RANDOM, a random and a secret";
+            return Err(io::Error::new(io::ErrorKind::InvalidData, why));
         }
         Ok(())
     }
@@ -292,15 +301,19 @@ impl KeyLog {
 
     fn add_line(&mut self, line: &[u8]) {
         let line = line.trim_ascii();
-        let is_ignored = line.is_empty()
-            || line.starts_with(b"#")
-            || IGNORED_LABELS.iter().any(|other| line.starts_with(other.as_bytes())) && !is_needed(line);
+        if line.is_empty() || line.starts_with(b"#") && Hellos::parse(line).is_none() {
+            return;
+        }
+        let is_ignored = IGNORED_LABELS.iter().any(|other| line.starts_with(other.as_bytes())) && !is_needed(line);
         if let Some(hellos) = Hellos::parse(line) {
             if self.hellos.len() >= MAX_CONNECTIONS {
                 self.hellos.clear();
             }
             self.hellos.insert([hellos.client, hellos.server], hellos);
-        } else if !is_ignored && !self.add_secret(line, true) {
+            self.valid_lines += 1;
+        } else if is_ignored {
+            self.valid_lines += 1;
+        } else if !self.add_secret(line, true) {
             self.invalid_lines += 1;
         }
     }
@@ -309,6 +322,7 @@ impl KeyLog {
     fn add_secret(&mut self, line: &[u8], is_complete: bool) -> bool {
         let Some((label, random, logged)) = parse(line) else { return false };
         let Some(length) = secret_length(label, &logged, is_complete) else { return false };
+        self.valid_lines += 1;
         let secret: Secret = logged.into_iter().chain(std::iter::repeat(0)).take(length).collect();
         if !self.knows(&random) {
             if self.order.len() >= MAX_CONNECTIONS
@@ -333,6 +347,13 @@ impl KeyLog {
         }
         true
     }
+}
+
+/// Whether the text after the last line end may still become a valid line or a comment.
+fn may_begin_line(text: &str) -> bool {
+    let text = text.trim_start();
+    let mut labels = LABELS.iter().map(|(label, _)| *label).chain(IGNORED_LABELS).chain(["#"]);
+    labels.any(|label| label.starts_with(text) || text.starts_with(label))
 }
 
 /// The length of the secret that was logged as these bytes, or `None` if they can't be one.
