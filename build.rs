@@ -47,7 +47,7 @@ fn links_libpcap(out: &Path) -> io::Result<bool> {
     let folder = variable("LIBPCAP_LIBDIR");
     if folder.is_empty() {
         let package = Command::new("pkg-config").args(["--libs-only-L", "libpcap"]).stderr(Stdio::null()).output();
-        let flags = package.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
+        let flags = package.map_or_default(|output| String::from_utf8_lossy(&output.stdout).into_owned());
         rustc.args(flags.split_whitespace());
     } else {
         rustc.arg(format!("-L{folder}"));

@@ -1,7 +1,7 @@
 //! Benchmarks of individual stages: `cargo bench -p kafkascope-benches`. Throughput is in bytes of the frame or capture.
 //!
 //! Times are for developers only. `benches/instructions.sh` checks for regressions.
-#![allow(clippy::expect_used, reason = "a benchmark fails by panicking")]
+#![expect(clippy::expect_used, reason = "a benchmark fails by panicking")]
 
 #[path = "src/big_capture/clients.rs"]
 mod clients;

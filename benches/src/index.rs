@@ -1,5 +1,5 @@
 //! Measures size and speed of the message index: `cargo run --release -p kafkascope-benches --bin index CAPTURE...`
-#![allow(clippy::cast_precision_loss, reason = "figures for people")]
+#![expect(clippy::cast_precision_loss, reason = "figures for people")]
 
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};

@@ -53,7 +53,7 @@ pub struct Capture {
 /// A message and where it was seen.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct CapturedMessage {
     /// Number of the message in the capture, from 1. `kafkascope list` shows the same number.
     pub number: u64,

@@ -561,7 +561,7 @@ const EXPLAIN_EXAMPLES: &str = "Examples:
 /// Arguments of `layout`.
 #[derive(Debug, Args)]
 #[command(after_help = LAYOUT_EXAMPLES)]
-#[allow(clippy::struct_excessive_bools, reason = "flags")]
+#[expect(clippy::struct_excessive_bools, reason = "flags")]
 pub(crate) struct LayoutArgs {
     /// Name or key of an API, or a guide such as `Framing`, `Types` or `RecordBatch`
     ///

@@ -183,13 +183,13 @@ fn brief(name: &str, command: &Command) -> StyledStr {
         1 => format!("`{typed} --help` has the details, and 1 more option."),
         more => format!("`{typed} --help` has the details, and {more} more options."),
     };
-    page.end(&command.get_after_help().map(ToString::to_string).unwrap_or_default(), &pointer)
+    page.end(&command.get_after_help().map_or_default(ToString::to_string), &pointer)
 }
 
 fn command_row(command: &Command) -> Row {
     let about = match command.get_name() {
         "help" => "Print this page, or the help of a command".to_owned(),
-        _ => command.get_about().map(ToString::to_string).unwrap_or_default(),
+        _ => command.get_about().map_or_default(ToString::to_string),
     };
     Row { name: command.get_name().to_owned(), text: about }
 }
@@ -202,7 +202,7 @@ fn argument_row(argument: &Arg) -> Row {
         (None, Some(_)) => format!("    {argument}"),
         _ => argument.to_string(),
     };
-    let mut text = argument.get_help().map(ToString::to_string).unwrap_or_default();
+    let mut text = argument.get_help().map_or_default(ToString::to_string);
     let values = argument.get_possible_values();
     let values: Vec<&str> = values.iter().filter(|value| !value.is_hide_set()).map(PossibleValue::get_name).collect();
     if !values.is_empty() && argument.get_action().takes_values() && !argument.is_hide_possible_values_set() {
@@ -214,7 +214,7 @@ fn argument_row(argument: &Arg) -> Row {
 /// The paragraphs of an argument's help as one.
 fn long_text(argument: &Arg) -> String {
     let help = argument.get_long_help().or(argument.get_help());
-    help.map(|help| help.to_string().replace("\n\n", ". ")).unwrap_or_default()
+    help.map_or_default(|help| help.to_string().replace("\n\n", ". "))
 }
 
 /// A command, an option or an example, and what it does.

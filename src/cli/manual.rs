@@ -90,7 +90,7 @@ pub(super) fn run(arguments: &ManArgs, context: &Context) -> anyhow::Result<End>
 fn page_as_text(command: &[String]) -> String {
     let words = ["kafkascope"].into_iter().chain(command.iter().map(String::as_str)).chain(["--help"]);
     let help = parser::parse(words.map(OsString::from), args::Command::list).err();
-    let mut text = help.map(|help| help.to_string()).unwrap_or_default();
+    let mut text = help.map_or_default(|help| help.to_string());
     if command.is_empty() {
         text.push_str(&sections_as_text());
     }

@@ -34,7 +34,7 @@ pub(crate) fn parse(
         Some(rewrite) if rewrite.is_certain => {
             Ok(CommandLine { names_json: rewrite.names_json, ..parse(&rewrite.arguments())? })
         }
-        Some(rewrite) => Err(rewrite.error(&arguments.first().map(|it| it.to_string_lossy()).unwrap_or_default())),
+        Some(rewrite) => Err(rewrite.error(&arguments.first().map_or_default(|it| it.to_string_lossy()))),
         None if asks_for_json => Err(json_error(&arguments, |arguments| parse(arguments).is_ok())),
         None => parsed.map_err(|error| help::own_page(tips::correct(error, &root, &arguments), &root, &arguments)),
     }
@@ -176,7 +176,7 @@ fn with_help(option: clap::Arg, help: &'static str) -> clap::Arg {
     if let Some((summary, _)) = help.split_once("\n\n") {
         return option.help(summary).long_help(help);
     }
-    let long_help = option.get_long_help().map(ToString::to_string).unwrap_or_default();
+    let long_help = option.get_long_help().map_or_default(ToString::to_string);
     match long_help.split_once("\n\n") {
         Some((_, details)) => option.help(help).long_help(format!("{help}\n\n{details}")),
         None => option.help(help),

@@ -95,7 +95,7 @@ impl<'a> Reader<'a> {
 
 /// How a format differs from others.
 #[derive(Debug, Clone, Copy, Default)]
-#[allow(clippy::struct_excessive_bools, reason = "independent traits")]
+#[expect(clippy::struct_excessive_bools, reason = "independent traits")]
 pub(super) struct FormatTraits {
     /// What its filter selects.
     pub(super) selected: Selected,
@@ -206,7 +206,7 @@ fn process(
     collected: Option<&str>,
     context: &Context,
 ) -> anyhow::Result<End> {
-    let prefix = collected.map(|name| format!("{name}: ")).unwrap_or_default();
+    let prefix = collected.map_or_default(|name| format!("{name}: "));
     let Context { input, output, terminal } = context;
     let filter = input.filter.as_ref();
     let selects_messages = traits.selected == Selected::Messages && !traits.counts_records;
@@ -248,7 +248,7 @@ fn process(
         None => format(messages, &format_options, &mut io::sink())?,
     };
     drop((progress, following));
-    summary.omissions = omissions.map(|omissions| omissions.read()).unwrap_or_default();
+    summary.omissions = omissions.map_or_default(|omissions| omissions.read());
     // The remaining work takes no time, so it needn't be interrupted.
     let _complete = signals::defer();
     let is_json = output.style.has_json_summary;
@@ -261,7 +261,7 @@ fn process(
     let look_ahead = topics::look_ahead_note(&topics, &summary);
     let lacks_copy = traits.prints_at_end() && !traits.stays_in_memory && !summary.missed.is_empty();
     let look_ahead = look_ahead.or_else(|| lacks_copy.then(note_on_copy));
-    let mut meanings = matcher.as_ref().map(Matcher::notes_on_meanings).unwrap_or_default();
+    let mut meanings = matcher.as_ref().map_or_default(Matcher::notes_on_meanings);
     if selects_messages && on_sides.is_none() {
         meanings.extend(matcher.as_ref().and_then(Matcher::note_on_shadowed_fields));
     }

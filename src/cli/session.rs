@@ -275,9 +275,9 @@ impl Running<'_> {
     ) -> anyhow::Result<End> {
         let context = self.context;
         let name = subject.name.clone();
-        let relay = self.recording.as_ref().map(|recording| recording.relay.clone()).unwrap_or_default();
+        let relay = self.recording.as_ref().map_or_default(|recording| recording.relay.clone());
         let is_recorded = self.recording.is_some();
-        let switch = self.recording.as_ref().map(|recording| recording.switch.clone()).unwrap_or_default();
+        let switch = self.recording.as_ref().map_or_default(|recording| recording.switch.clone());
         switch.use_clock(self.source.clock);
         let started = OnceLock::new();
         let open = || {
@@ -459,7 +459,7 @@ mod tests {
     fn the_closing_lines_name_the_limit_and_what_was_left() {
         let backlog = Backlog { limit: 4 << 30, waiting: 1000, ..Backlog::default() };
         let subject = Subject { recording: Some("a.pcapng".to_owned()), ..Subject::default() };
-        assert!(backlog_notes(&backlog, &subject).is_empty());
+        assert_eq!(backlog_notes(&backlog, &subject), [""; 0]);
         assert_eq!(
             backlog_notes(&Backlog { skipped: 7, waiting: 3 << 20, ..backlog }, &subject),
             [

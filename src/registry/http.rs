@@ -202,7 +202,7 @@ impl Client {
             300..=399 => {
                 // The rest of the target depends on the request, and can have tokens.
                 let target = header(response, "location").and_then(|target| target.parse::<Uri>().ok());
-                let port = target.as_ref().and_then(Uri::port_u16).map(|port| format!(":{port}")).unwrap_or_default();
+                let port = target.as_ref().and_then(Uri::port_u16).map_or_default(|port| format!(":{port}"));
                 let target =
                     target.and_then(|target| Some(format!(" to {}://{}{port}", target.scheme()?, target.host()?)));
                 let (url, target) = (&self.url, escaped(&target.unwrap_or_default()));

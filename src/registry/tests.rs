@@ -73,7 +73,11 @@ fn subjects_stay_within_their_segment() {
     registry.reference(&reference(":.x:a/b.proto?\r\n", 3)).unwrap();
     registry.reference(&reference("a", -1)).unwrap();
     for subject in ["", ".", "..", "../config", "a/../../b", "..;", "..\\a", &"a".repeat(70_000)] {
-        assert!(matches!(registry.reference(&reference(subject, 1)), Err(LookupError::Unusable(_))), "{subject:.20}");
+        std::assert_matches!(
+            registry.reference(&reference(subject, 1)),
+            Err(LookupError::Unusable(_)),
+            "{subject:.20}"
+        );
     }
     assert_eq!(
         server.targets(),
@@ -136,10 +140,10 @@ fn remembers_why_the_registry_is_unavailable() {
         assert!(cause.contains(expected), "{cause}");
         server.requests();
         assert_eq!(registry.reference(&reference("a", 1)), Err(LookupError::Unavailable(cause.clone())));
-        assert!(server.requests().is_empty());
+        assert_eq!(server.requests(), [""; 0]);
         registry.pause = Duration::ZERO;
         assert_eq!(outage(&registry), cause);
-        assert!(!server.requests().is_empty());
+        std::assert_matches!(server.requests()[..], [_, ..]);
     }
 }
 
@@ -185,7 +189,7 @@ fn follows_no_redirects() {
     let status = format!("307 Moved\r\nlocation: {}/schemas/ids/1?token=x", other.url);
     let server = Server::start(move |_| response(&status, ""));
     assert!(outage(&connect(&server.url)).ends_with(&format!("redirects to {}; redirects aren't followed", other.url)));
-    assert!(other.requests().is_empty());
+    assert_eq!(other.requests(), [""; 0]);
 }
 
 #[test]

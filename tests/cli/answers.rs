@@ -316,7 +316,7 @@ fn queued_time_is_not_the_brokers() {
     let pushes = file(&path).json(&["export", "--table", "exchanges", "--format", "ndjson", "-f", "queued>400ms"]);
     let log = std::fs::File::open(project_path("tests/expected/44-java-sasl-plain/requests.jsonl.gz")).unwrap();
     let log = std::io::read_to_string(flate2::read::GzDecoder::new(log)).unwrap();
-    assert!(!pushes.is_empty());
+    std::assert_matches!(pushes[..], [_, ..]);
     for push in pushes {
         let mut logged = log.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
         let entry = logged.find(|entry| {

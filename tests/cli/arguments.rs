@@ -127,7 +127,7 @@ fn messages_are_selected_by_number() {
     assert_eq!(folder.stdout("list tour -m 5,8-9 --fields index"), b"5\n8\n9\n");
     assert_eq!(folder.stdout("slice tour -m 5"), folder.stdout("slice tour -f index=5"));
     let records = folder.stdout("records tour -m 280 --format ndjson");
-    assert!(!records.is_empty());
+    std::assert_matches!(records[..], [_, ..]);
     assert_eq!(records, folder.stdout("records tour -f index=280 --format ndjson"));
     for line in ["list tour -m 9999", "records tour -m 9999", "slice tour -m 5,9999"] {
         assert_refused(line, &folder.run(line), "there is no message 9999");

@@ -319,7 +319,7 @@ fn only_selects_findings_and_families() {
     };
     assert_eq!(names("protocol,sasl-failure"), ["sasl-failure"]);
     assert!(names("connections").contains(&"sasl-failure".to_owned()));
-    assert!(names("protocol").is_empty());
+    assert_eq!(names("protocol"), [""; 0]);
     kafkascope(&["check", "--only", "sasl-failure", "--fail-on", "error", file]).assert().code(1);
     for format in ["text", "markdown", "junit", "html"] {
         let text = stdout(&["check", "--only", "protocol", "--fail-on", "note", "--format", format, file]);

@@ -129,7 +129,8 @@ fn a_difference_within_a_millisecond_is_no_contradiction() {
 #[test]
 fn nanoseconds_in_a_file_for_microseconds_give_no_latency() {
     let packets = packets_of("44-kafkajs-gzip.pcap");
-    let stamp = |time: i64| [time / 1_000_000_000, time % 1_000_000_000].map(|word| (word as u32).to_le_bytes());
+    let stamp =
+        |time: i64| [time / 1_000_000_000, time % 1_000_000_000].map(|word| u32::try_from(word).unwrap().to_le_bytes());
     let unmarked = packets.iter().map(|(time, ip)| (stamp(*time).concat().try_into().unwrap(), ip.clone()));
     let (said, truth) = (Said::of_file(&pcap(101, unmarked)), Said::of(&packets));
     assert_eq!(said.unknown_beside(&truth, ""), truth.latencies.len());

@@ -94,7 +94,7 @@ fn lists_tls_without_keys() {
 #[test]
 fn one_direction_shows_no_losses() {
     let rows = rows("tests/data/capture-files/requests-only.pcap", &[]);
-    assert!(!rows.is_empty());
+    std::assert_matches!(rows[..], [_, ..]);
     for row in rows {
         assert_has(&row, &json!({"broker_bytes": null, "lost_segments": null, "unacknowledged_bytes": null}));
     }

@@ -127,7 +127,7 @@ fn a_damaged_response_is_no_certain_request_of_an_unknown_version() {
 fn a_request_with_a_compact_client_id_is_no_response() {
     let frame = hex("00000020 0012 0003 00000001 0a 6d792d636c69656e74 00 06 6d796c6962 06 302e312e30 00");
     let answer = first(&frame, &Hint::None);
-    assert!(matches!(answer.finding, Finding::Message { key: ApiKey::API_VERSIONS, version: 3, .. }));
+    std::assert_matches!(answer.finding, Finding::Message { key: ApiKey::API_VERSIONS, version: 3, .. });
     assert_eq!(candidates(&answer), ["ApiVersionsRequest v3"]);
 }
 
@@ -135,7 +135,7 @@ fn a_request_with_a_compact_client_id_is_no_response() {
 #[test]
 fn a_request_with_a_size_of_two_bytes_keeps_its_api() {
     let answer = first(&hex("001a 0014 0001 00000001 ffff 00000001 0006 6f7264657273 00001388"), &Hint::None);
-    assert!(matches!(answer.finding, Finding::Message { key: ApiKey(20), version: 1, .. }), "{:?}", answer.remarks);
+    std::assert_matches!(answer.finding, Finding::Message { key: ApiKey(20), version: 1, .. }, "{:?}", answer.remarks);
 }
 
 #[test]

@@ -64,7 +64,7 @@ fn a_pasted_request_is_found_wherever_the_one_before_it_breaks_off() {
                 let ends: Vec<_> = found.iter().map(|message| message.end).collect();
                 assert_eq!(ends, [length, length + next.len(), bytes.len()], "{hint:?}");
                 assert!(found[0].remarks[0].starts_with(&format!("the request breaks off after {length} bytes")));
-                assert!(matches!(found[0].finding, Finding::Message { key: ApiKey::PRODUCE, version: 2, .. }));
+                std::assert_matches!(found[0].finding, Finding::Message { key: ApiKey::PRODUCE, version: 2, .. });
             }
         }
     }
@@ -121,7 +121,12 @@ fn a_request_that_lost_a_byte_keeps_its_api() {
     for lost in (4..request.len()).filter(|offset| *offset != 5) {
         let bytes = [&request[..lost], &request[lost + 1..]].concat();
         let first = explain(&catalog, &bytes, &Hint::None).unwrap().next().unwrap();
-        assert!(matches!(first.finding, Finding::Message { key: ApiKey::METADATA, .. }), "{lost}: {:?}", first.remarks);
+        std::assert_matches!(
+            first.finding,
+            Finding::Message { key: ApiKey::METADATA, .. },
+            "{lost}: {:?}",
+            first.remarks
+        );
         if [4, 6, 12].contains(&lost) {
             assert!(first.guessed && first.remarks[0].starts_with("a byte of the header is missing"), "{lost}");
         }
@@ -201,9 +206,7 @@ fn a_paste_that_ends_in_dots_is_only_cut() {
 #[test]
 fn words_may_follow_the_numbers_of_an_array() {
     let parts = |text: &str| -> Vec<Vec<u8>> {
-        read_log(text.as_bytes())
-            .map(|(log, _)| log.parts.into_iter().map(|part| part.bytes).collect())
-            .unwrap_or_default()
+        read_log(text.as_bytes()).map_or_default(|(log, _)| log.parts.into_iter().map(|part| part.bytes).collect())
     };
     for text in [
         "[\n 0, 0, 0, 10,  size (in bytes)\n 0, 18,  add: api key\n 0, 0,\n 0, 0, 0, 97, 'a'\n 255, 255\n]",

@@ -20,7 +20,7 @@ fn rows(fields: &str, arguments: &[&str]) -> Vec<Vec<String>> {
 fn values(json: &Value, path: &[&str]) -> Vec<String> {
     match (json, path) {
         (Value::Array(elements), _) => elements.iter().flat_map(|element| values(element, path)).collect(),
-        (Value::Object(members), [key, rest @ ..]) => members.get(*key).map(|it| values(it, rest)).unwrap_or_default(),
+        (Value::Object(members), [key, rest @ ..]) => members.get(*key).map_or_default(|it| values(it, rest)),
         (Value::String(text), []) => vec![text.clone()],
         (Value::Null, []) => vec![String::new()],
         (other, []) => vec![other.to_string()],

@@ -82,7 +82,7 @@ fn finish(mut child: Child) -> Output {
         }
         sleep(Duration::from_millis(5));
     }
-    let stdout = stdout.map(|reader| reader.join().unwrap()).unwrap_or_default();
+    let stdout = stdout.map_or_default(|reader| reader.join().unwrap());
     Output { stdout, ..child.wait_with_output().unwrap() }
 }
 

@@ -102,8 +102,8 @@ fn numbers(filter: &str, name: &str) -> Vec<u64> {
 #[test]
 fn finds_topics_in_subscriptions_and_assignments() {
     assert!(numbers("SyncGroup topic=zt partition=2", "28-zk.pcap").contains(&208));
-    assert!(!numbers("JoinGroup request topic=zt", "28-zk.pcap").is_empty());
-    assert!(numbers("SyncGroup partition=3", "28-zk.pcap").is_empty());
+    std::assert_matches!(numbers("JoinGroup request topic=zt", "28-zk.pcap")[..], [_, ..]);
+    std::assert_matches!(numbers("SyncGroup partition=3", "28-zk.pcap")[..], []);
 }
 
 /// The Produce request 13 and the `ListOffsets` requests 39 and 40 have this timeout, and wait 25.8, 11.9 and 12.2 ms.
@@ -115,7 +115,7 @@ fn a_response_has_the_fields_of_its_request() {
 #[test]
 fn counts_records_once_for_several_conditions() {
     let expected = numbers("records=1", "tour.pcapng");
-    assert!(!expected.is_empty());
+    std::assert_matches!(expected[..], [_, ..]);
     assert_eq!(numbers("records>0 records<2", "tour.pcapng"), expected);
 }
 
@@ -279,7 +279,7 @@ fn wiresharks_fields_are_not_found_in_keys_and_values() {
     assert_eq!(selected("records.value.offset=16"), [228]);
     assert_eq!(selected("kafka.offset == 3"), [228]);
     assert_eq!(selected("kafka.offset != 16"), [228]);
-    assert!(selected("kafka.offset in {16, 0, 7}").is_empty());
+    std::assert_matches!(selected("kafka.offset in {16, 0, 7}")[..], []);
 }
 
 #[test]

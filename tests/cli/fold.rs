@@ -34,7 +34,7 @@ fn folded_capture(capture: &Capture, options: &[&str]) -> String {
 /// The numbers in front of the lines of `list`.
 fn numbers(arguments: &[&str]) -> Vec<i64> {
     let output = kafkascope(arguments).output().unwrap();
-    assert!(matches!(output.status.code(), Some(0 | 3)), "{arguments:?}: {output:?}");
+    std::assert_matches!(output.status.code(), Some(0 | 3), "{arguments:?}: {output:?}");
     let text = String::from_utf8(output.stdout).unwrap();
     let first_words = text.lines().filter_map(|line| line.split([' ', '!']).find(|word| !word.is_empty()));
     first_words.filter_map(|word| word.parse().ok()).collect()

@@ -43,7 +43,7 @@ fn commands_read_many_files_like_one() {
             assert_eq!(String::from_utf8_lossy(&many), String::from_utf8_lossy(&one), "{command} of {files:?}");
         }
         for command in ["show --packet 200-210 many", "check --format html many", "diff many many"] {
-            assert!(!output(path, command).is_empty());
+            std::assert_matches!(output(path, command)[..], [_, ..]);
         }
     }
 }

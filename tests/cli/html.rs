@@ -117,7 +117,7 @@ fn shows_added_and_removed_lines() {
         lines("Metadata", "1", "request"),
         ["- Topics []MetadataRequestTopic", "+ Topics []MetadataRequestTopic, nullable"]
     );
-    assert!(lines("Fetch", "8", "request").is_empty());
+    assert_eq!(lines("Fetch", "8", "request"), [""; 0]);
 }
 
 #[test]
@@ -384,8 +384,8 @@ fn diff_compares_versions_and_releases() {
     assert_eq!(both.matches("class=\"listing\"").count(), 2);
     // The field before the new one only gets a comma.
     let fields: Vec<String> = changed_lines(&both).into_iter().filter(|line| !line.contains("validVersions")).collect();
-    assert!(matches!(&fields[..], [only] if only.starts_with(r#"+ { "name": "AllowAutoTopicCreation""#)), "{fields:?}");
-    assert!(changed_lines(&diff_page(&[&draft(9)])).is_empty());
+    std::assert_matches!(&fields[..], [only] if only.starts_with(r#"+ { "name": "AllowAutoTopicCreation""#), "{fields:?}");
+    assert_eq!(changed_lines(&diff_page(&[&draft(9)])), [""; 0]);
     let described = changed_lines(&diff_page(&[&draft(9), "--descriptions"]));
     assert_eq!(described[..2], [r#"- "about": "Error code; 0 if successful" }"#, r#"+ "about": "0 on success" }"#]);
 }

@@ -78,13 +78,13 @@ fn failed_handshakes_fail_a_build_without_any_message() {
 fn the_user_decides_which_ports_are_kafka() {
     let count = |options: &[&str]| findings("healthy-with-https-python-client", options).len();
     assert_eq!((count(&[]), count(&["--port", "443"])), (0, 1));
-    assert!(findings("tls13-expired-java-client", &["--decode-as", "9095=none"]).is_empty());
+    std::assert_matches!(findings("tls13-expired-java-client", &["--decode-as", "9095=none"])[..], []);
 }
 
 #[test]
 fn a_range_of_time_selects_findings_about_connections() {
     assert_eq!(findings("advertised-unreachable-java-client", &["--from", "+0s"])[0]["name"], "unreachable-broker");
-    assert!(findings("idle-drop-java-client", &["--to", "+3s"]).is_empty());
+    std::assert_matches!(findings("idle-drop-java-client", &["--to", "+3s"])[..], []);
 }
 
 #[test]

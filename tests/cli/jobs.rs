@@ -107,7 +107,7 @@ fn packets_keep_their_order_and_their_bytes() {
     let dump = show("dump", "4");
     let bytes_of = |packet: &str| packet.lines().skip(1).flat_map(|row| hex(&row[6..54])).collect();
     assert!(payloads(dump.split_terminator("\n\n").map(bytes_of).collect()) == stream);
-    assert!(show("text", "4") == show("text", "1"));
+    assert_eq!(show("text", "4"), show("text", "1"));
 }
 
 fn values_in(node: &Value, found: &mut Vec<(u64, String)>) {
@@ -135,8 +135,8 @@ fn a_large_tree_is_whole_and_in_order() {
     assert!(messages.iter().map(|message| &message["size"]).eq(&[small.len(), large.len(), small.len()]));
     let mut found = Vec::new();
     values_in(&messages[1]["tree"], &mut found);
-    assert!(found == expected);
-    assert!(json == stdout(&["export", "--format", "tree", "-j", "1", path]));
+    assert_eq!(found, expected);
+    assert_eq!(json, stdout(&["export", "--format", "tree", "-j", "1", path]));
 
     let text = stdout(&["show", "-j", "3", path]);
     let lines = text.lines().filter(|line| line.contains("+-- value bytes = 1500 bytes"));
@@ -144,7 +144,7 @@ fn a_large_tree_is_whole_and_in_order() {
     for (line, (start, value)) in lines.zip(&expected) {
         assert!(line.contains(&format!("\"{}\"… [0x{start:04x}, 1500B]", &value[..60])), "{line}");
     }
-    assert!(text == stdout(&["show", "-j", "1", path]));
+    assert_eq!(text, stdout(&["show", "-j", "1", path]));
 }
 
 /// Several threads read the rows of packets, 8,192 at a time, and the index has 512 messages in a page.
@@ -172,7 +172,7 @@ fn many_packets_name_their_messages_in_order() {
         assert!(line.trim_start().starts_with(&format!("{} ", position + 3)), "{line}");
         assert!(line.ends_with(&format!("  {}", parts.join("; "))), "{line}");
     }
-    assert!(text == stdout(&["packets", "-j", "1", path]));
+    assert_eq!(text, stdout(&["packets", "-j", "1", path]));
 }
 
 /// Runs `list` on the tour with 16 jobs, after a command of the shell.

@@ -20,7 +20,7 @@ fn a_refusal_in_a_token_is_an_error() {
     assert_eq!(errors.iter().map(|message| &message["index"]).collect::<Vec<_>>(), [6, 13, 20]);
     assert_eq!(errors[0]["body"]["errorCode"], 0);
     assert_eq!(rows(&["export", "-f", "not error"], CAPTURE).len(), 18);
-    assert!(rows(&["export", "-f", "error=SASL_AUTHENTICATION_FAILED"], CAPTURE).is_empty());
+    std::assert_matches!(rows(&["export", "-f", "error=SASL_AUTHENTICATION_FAILED"], CAPTURE)[..], []);
 
     for by in ["client", "client_id,mechanism"] {
         assert_eq!(table(by, CAPTURE).iter().filter_map(|row| row["errors"].as_u64()).sum::<u64>(), 3, "{by}");

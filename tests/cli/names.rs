@@ -285,7 +285,7 @@ fn values_work_as_they_are_printed() {
 #[test]
 fn headings_alone_are_still_text() {
     assert_eq!(selected("no records", SMALL), selected("\"no\" records", SMALL));
-    assert!(selected("number", SMALL).is_empty());
+    std::assert_matches!(selected("number", SMALL)[..], []);
 }
 
 #[test]
@@ -296,8 +296,8 @@ fn a_count_of_none_is_0() {
     assert_eq!(selected("Fetch records", SMALL), [26]);
     assert_eq!(stdout(&["list", "-q", "-m", "26,29,30", "--fields", "records", SMALL]), "30\n\n0\n");
     assert_eq!(selected("forgottenTopicsData=0", SMALL), selected("Fetch", SMALL));
-    assert!(selected("forgottenTopicsData", SMALL).is_empty());
-    assert!(selected("records=0", "tests/data/malformed/missing-tags.pcap.gz").is_empty());
+    std::assert_matches!(selected("forgottenTopicsData", SMALL)[..], []);
+    std::assert_matches!(selected("records=0", "tests/data/malformed/missing-tags.pcap.gz")[..], []);
 }
 
 #[test]

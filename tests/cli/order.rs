@@ -62,7 +62,7 @@ fn incomplete_responses_have_their_place_but_no_latency() {
         (&response["request"], &response["gap"], &response["latencyMs"]),
         (&1.into(), &250.into(), &Value::Null)
     );
-    assert!(export(&["-f", "latency", path.to_str().unwrap()]).is_empty());
+    std::assert_matches!(export(&["-f", "latency", path.to_str().unwrap()])[..], []);
 }
 
 #[test]
@@ -109,5 +109,8 @@ fn gap_finds_the_message_after_lost_bytes() {
     let packet = format!("packet={}", after[0]["packets"][0]);
     assert!(export(&["-f", &packet, path]).contains(&after[0]));
     // Nothing was lost before the start of a capture.
-    assert!(export(&["-f", "gap", project_path("captures/44-java-txn-nosyn.pcap").to_str().unwrap()]).is_empty());
+    std::assert_matches!(
+        export(&["-f", "gap", project_path("captures/44-java-txn-nosyn.pcap").to_str().unwrap()])[..],
+        []
+    );
 }

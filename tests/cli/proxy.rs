@@ -129,7 +129,7 @@ fn pass(from: &mut (impl Write + Send), to: &mut impl Read, bytes: &[u8]) {
 
 fn assert_closed(stream: &mut impl Read) {
     let result = stream.read(&mut [0]).map_err(|error| error.kind());
-    assert!(matches!(result, Ok(0) | Err(std::io::ErrorKind::ConnectionReset)), "{result:?}");
+    std::assert_matches!(result, Ok(0) | Err(std::io::ErrorKind::ConnectionReset), "{result:?}");
 }
 
 /// Lets a broker name the ports of nodes on `localhost`, and returns those that the client gets.

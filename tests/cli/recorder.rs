@@ -225,7 +225,7 @@ fn continues_after_sigkill_and_leaves_incidents_alone() {
     assert!(errors.contains(&format!("the ring continues after {}", last.file_name().unwrap().display())), "{errors}");
     let ring = captures(session.folder.path());
     assert!(ring.len() == 3 && ring[0] > last, "{ring:?}");
-    assert!(contents(&incident) == kept);
+    assert_eq!(contents(&incident), kept);
     let other = session.incidents().into_iter().find(|folder| *folder != incident).unwrap();
     assert!(captures(&other)[0].file_name() > last.file_name());
 }

@@ -157,7 +157,7 @@ fn withholds_secrets_in_the_metadata_log() {
     let run = |more: &[&str]| stdout(&[&["records", capture.to_str().unwrap()], more].concat());
     assert!(run(&["--show-secrets"]).contains("\"value\":\"CANARY"));
     // A search would give a secret away letter by letter.
-    assert!(!run(&["--show-secrets", "-f", "canary"]).is_empty());
+    assert_ne!(run(&["--show-secrets", "-f", "canary"]), "");
     assert_eq!([run(&["-f", "canary"]), run(&["-f", "not canary"])], [String::new(), run(&[])]);
     for format in ["text", "ndjson", "value"] {
         let text = run(&["--format", format]);

@@ -240,7 +240,7 @@ fn credentials_reach_only_their_registry() {
     };
     let basic = "authorization: Basic bWU6aHVudGVyMg==";
     assert_eq!(sent(&server, "schema fetch", &[("ALL_PROXY", &other.url), ("http_proxy", &other.url)]), basic);
-    assert!(other.requests().is_empty());
+    assert_eq!(other.requests(), [""; 0]);
     assert_eq!(sent(&server, &format!("schema fetch {}/", server.url), &[]), basic);
     assert_eq!(sent(&other, &format!("schema fetch {}", other.url), &[]), "");
     let password = ("KAFKASCOPE_REGISTRY_PASSWORD", "x\n");
@@ -268,7 +268,7 @@ fn errors_hide_credentials() {
     let token = [("KAFKASCOPE_REGISTRY_TOKEN", "hunter2\nx")];
     assert!(home.run_with(&format!("schema fetch {}", server.url), &token).error.contains("invalid characters"));
     assert_eq!(home.run_with("show --help", &token).code, 0);
-    assert!(server.requests().is_empty());
+    assert_eq!(server.requests(), [""; 0]);
 }
 
 #[test]
@@ -286,7 +286,7 @@ fn verifies_certificates() {
         &format!("schema fetch {} --registry-ca other.pem", misnamed.url),
         "is for example.com, not for 127.0.0.1",
     );
-    assert!(server.requests().is_empty());
+    assert_eq!(server.requests(), [""; 0]);
     home.succeed(&format!("{fetch} --registry-ca kafkascope/ca.pem"));
     home.succeed(&format!("--registry-ca kafkascope/ca.pem {fetch}"));
     assert_eq!(home.run_with(&fetch, &[("SSL_CERT_FILE", "kafkascope/ca.pem")]).code, 0);

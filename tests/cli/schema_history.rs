@@ -26,7 +26,7 @@ fn show_lists_changes() {
     let one = ["schema", "show", "DescribeClusterRequest", "--version", "1"];
     assert_eq!(history(&one), DESCRIBE_CLUSTER[1..2]);
     assert!(stdout(&one).lines().any(|line| line.starts_with("releases ") && line.ends_with(" since 3.7")));
-    assert!(history(&["schema", "show", "OffsetCommitValue"]).is_empty());
+    assert_eq!(history(&["schema", "show", "OffsetCommitValue"]), [""; 0]);
 }
 
 #[test]
@@ -38,14 +38,14 @@ fn diff_lists_changes_after_lower_version() {
         history(&["schema", "diff", "FetchRequest:12", "FetchRequest:13"]),
         ["13        Replaces Topic with TopicId (KIP-516)."]
     );
-    assert!(history(&["schema", "diff", "FetchRequest:12", "FetchResponse:13"]).is_empty());
+    assert_eq!(history(&["schema", "diff", "FetchRequest:12", "FetchResponse:13"]), [""; 0]);
 }
 
 #[test]
 fn changed_versions_have_no_history() {
     let draft = project_path("tests/data/seeds/kip_1073/DescribeClusterResponse.revision-10.json");
     let draft = draft.to_str().unwrap();
-    assert!(history(&["schema", "diff", draft]).is_empty());
+    assert_eq!(history(&["schema", "diff", draft]), [""; 0]);
     let rows = history(&["schema", "show", "DescribeClusterResponse", "--schemas", draft]);
     assert!(rows[0].starts_with("0 ") && !rows.iter().any(|row| row.starts_with("2 ")), "{rows:?}");
 }

@@ -346,7 +346,7 @@ fn compares_versions() {
     // "Version 9 is the first flexible version."
     let comparison = compare_versions((&request, 8), (&request, 9));
     assert_eq!(comparison.message, [MessageChange::Flexible(VersionRange::NONE, VersionRange::ALL)]);
-    assert!(comparison.fields.is_empty());
+    std::assert_matches!(comparison.fields[..], []);
     assert_eq!(comparison.wire[0].wire, Compatibility::Different);
     // "Version 11 deprecates IncludeClusterAuthorizedOperations field."
     let comparison = compare_versions((&request, 10), (&request, 11));

@@ -38,7 +38,7 @@ const SCHEMAS: &str = "schema.json";
 const REGISTRY: &str = "registry.json";
 
 /// The arguments that give a command its input. `None` if it is tried elsewhere, or has no use for twins.
-#[allow(clippy::match_same_arms, reason = "each has its own reason")]
+#[expect(clippy::match_same_arms, reason = "each has its own reason")]
 pub(crate) fn input_of(command: &str) -> Option<&'static str> {
     match command {
         "list" | "show" | "export" | "records" | "packets" | "stats" | "describe" | "check" | "slice" => Some(CAPTURE),
@@ -53,7 +53,6 @@ pub(crate) fn input_of(command: &str) -> Option<&'static str> {
 }
 
 /// The ways to give an option of a command's own. There are none if it prints no traffic, or is meant to show secrets.
-#[allow(clippy::match_same_arms, reason = "each has its own reason")]
 fn uses_of(command: &str, option: &Arg) -> Vec<String> {
     let Some(name) = option.get_long() else { return Vec::new() };
     let declared = option.get_possible_values();
@@ -94,7 +93,7 @@ enum CommonUse {
     Never,
 }
 
-#[allow(clippy::match_same_arms, reason = "each has its own reason")]
+#[expect(clippy::match_same_arms, reason = "each has its own reason")]
 fn common_use(command: &str, option: &Arg) -> CommonUse {
     let name = option.get_long().unwrap();
     let together = |value: &str| CommonUse::Together(vec![format!("--{name} {value}")]);

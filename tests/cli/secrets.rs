@@ -68,7 +68,7 @@ fn withholds_secrets_in_tokens() {
         let all = tokens(capture);
         assert!(count == 0 || all.len() == count, "{capture}: {}", all.len());
         let secrets = secrets(capture);
-        assert!(!secrets.is_empty());
+        std::assert_matches!(secrets[..], [_, ..]);
         for arguments in [&["list"][..], &["show"], &["show", "-v"], &["export"], &["export", "--format", "tree"]] {
             let output = run(arguments, capture);
             for secret in &secrets {

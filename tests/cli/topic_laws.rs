@@ -105,7 +105,7 @@ impl Input {
         };
         let output = command.output().unwrap();
         let errors = String::from_utf8_lossy(&output.stderr);
-        assert!(matches!(output.status.code(), Some(0 | PARTIAL)), "{title}, {arguments:?}: {errors}");
+        std::assert_matches!(output.status.code(), Some(0 | PARTIAL), "{title}, {arguments:?}: {errors}");
         output
     }
 }

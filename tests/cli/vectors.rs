@@ -53,7 +53,7 @@ fn every_message_has_vectors_that_encode_to_their_bytes() {
     for vector in &vectors {
         rest = rest.strip_prefix(bytes(vector).as_slice()).unwrap_or_else(|| panic!("{}", name(vector)));
     }
-    assert!(rest.is_empty());
+    assert_eq!(rest, b"");
 }
 
 /// A decoder that swaps two fields of one type has to fail on some vector.

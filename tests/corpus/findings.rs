@@ -7,7 +7,7 @@ use kafkascope_testing::report;
 use libtest_mimic::Trial;
 use serde_json::Value;
 
-#[allow(dead_code, reason = "real evidence can quote a broker, so only its templates are checked")]
+#[expect(dead_code, reason = "real evidence can quote a broker, so only its templates are checked")]
 #[path = "../../crates/diagnosis/findings/src/tests/form.rs"]
 mod form;
 

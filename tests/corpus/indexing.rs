@@ -186,7 +186,7 @@ pub(crate) fn compare(catalog: &Catalog, input: &Input) -> u64 {
     for _ in 0..expected.len().min(200) {
         let number = random.u64(1..=index.len());
         let text = formatter.text(&index.message(number, &mut buffer).unwrap());
-        assert!(text == expected[number as usize - 1].1);
+        assert_eq!(text, expected[number as usize - 1].1);
     }
     assert!(index.message(0, &mut buffer).is_err() && index.message(index.len() + 1, &mut buffer).is_err());
     index.len()

@@ -2,7 +2,7 @@
 //!
 //! Each capture has its own tests. README.md lists the files with expected results.
 #![cfg(test)]
-#![allow(clippy::cast_possible_wrap, reason = "lengths and counts in tests are small")]
+#![expect(clippy::cast_possible_wrap, reason = "lengths and counts in tests are small")]
 
 mod agreement;
 mod batches;
@@ -25,7 +25,7 @@ mod roundtrip;
 mod saving;
 mod shortcuts;
 mod slices;
-#[allow(unreachable_pub, missing_docs, reason = "it's a separate crate")]
+#[expect(unreachable_pub, reason = "it's a separate crate")]
 #[path = "../../fuzz/src/lib.rs"]
 mod targets;
 mod topics;
@@ -164,7 +164,7 @@ impl Capture {
         let export = run(&path, &["export", "--show-secrets"]);
         let code = export.status.code().unwrap();
         let summary = format!("exit {code}\n{}", String::from_utf8(export.stderr).unwrap());
-        assert!(matches!(code, 0 | 3), "{summary}");
+        std::assert_matches!(code, 0 | 3, "{summary}");
         Self { path, list: String::from_utf8(list.stdout).unwrap(), messages: lines(&export.stdout), summary }
     }
 

@@ -18,7 +18,7 @@ const PACKETS: u64 = 1500;
 
 pub(crate) fn check(path: &Path) {
     let (catalog, file) = (Catalog::builtin(), std::fs::read(path).unwrap());
-    let keys = key_log(path).map(|log| std::fs::read(log).unwrap()).unwrap_or_default();
+    let keys = key_log(path).map_or_default(|log| std::fs::read(log).unwrap());
     let (all, _) = read(&catalog, &file, &keys, 0);
     let last = all.iter().map(|message| message.first_packet).max().unwrap_or(0).min(LAST_START);
     let mut problems = Vec::new();
@@ -31,7 +31,7 @@ pub(crate) fn check(path: &Path) {
 }
 
 #[derive(Debug)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 struct Seen {
     connection: u64,
     has_default_port: bool,

@@ -55,7 +55,7 @@ pub(crate) fn check(path: &Path) {
         }
         let saved = program.slice(path, &part, part.level, &redacted);
         let report = String::from_utf8(saved.stderr).unwrap();
-        assert!(matches!(saved.status.code(), Some(0 | 3)), "{part:?}: {report}");
+        std::assert_matches!(saved.status.code(), Some(0 | 3), "{part:?}: {report}");
 
         let mut known: BTreeSet<String> = findings.union(&program.findings(&plain)).cloned().collect();
         if !with_copies.is_empty() {
@@ -166,7 +166,7 @@ impl Program {
     fn rows(&self, capture: &Path) -> Vec<Row> {
         let fields = format!("{},time_ns,api,error,fault,gap,tls", HEADER.join(","));
         let output = self.run(&["list", "--format", "ndjson", "--fields", &fields], capture);
-        assert!(matches!(output.status.code(), Some(0 | 3)), "{}", String::from_utf8_lossy(&output.stderr));
+        std::assert_matches!(output.status.code(), Some(0 | 3), "{}", String::from_utf8_lossy(&output.stderr));
         serde_json::Deserializer::from_slice(&output.stdout)
             .into_iter()
             .map(|fields| Row::new(&fields.unwrap()))

@@ -71,9 +71,9 @@ fn the_fields_of_records_select_records_and_are_refused_for_messages() {
     assert_eq!(records("not aborted not control").collect::<Vec<_>>(), committed);
 
     let mut messages = open(TRANSACTIONS).with_filter("not aborted").unwrap();
-    assert!(matches!(messages.next(), Some(Err(Error::Filter { .. }))));
+    std::assert_matches!(messages.next(), Some(Err(Error::Filter { .. })));
     assert!(messages.next().is_none());
-    assert!(matches!(open(TRANSACTIONS).with_filter("aborted").unwrap().analyze(), Err(Error::Filter { .. })));
+    std::assert_matches!(open(TRANSACTIONS).with_filter("aborted").unwrap().analyze(), Err(Error::Filter { .. }));
 }
 
 #[test]
@@ -91,11 +91,11 @@ fn misuse_is_an_error() {
         capture.next().unwrap().unwrap();
         capture
     };
-    assert!(matches!(started(open(TOUR)).analyze(), Err(Error::Started)));
-    assert!(matches!(started(open(TOUR)).records(), Err(Error::Started)));
-    assert!(matches!(started(open(TOUR)).with_filter("error"), Err(Error::Started)));
+    std::assert_matches!(started(open(TOUR)).analyze(), Err(Error::Started));
+    std::assert_matches!(started(open(TOUR)).records(), Err(Error::Started));
+    std::assert_matches!(started(open(TOUR)).with_filter("error"), Err(Error::Started));
     let filtered = started(open(TOUR).with_filter("error").unwrap());
-    assert!(matches!(filtered.with_key_log("captures/44-kafkajs-tls13-chacha.keylog"), Err(Error::Started)));
+    std::assert_matches!(filtered.with_key_log("captures/44-kafkajs-tls13-chacha.keylog"), Err(Error::Started));
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn merges_by_time_and_counts_repeated_packets_once() {
     assert_eq!(merged.len(), paths.iter().map(|path| open(path).count()).sum::<usize>());
     assert!(merged.is_sorted_by_key(|message| message.time));
     assert_eq!(Capture::merge([paths[0]; 2]).unwrap().count(), open(paths[0]).count());
-    assert!(matches!(Capture::merge([paths[0], "missing.pcap"]), Err(Error::Open(_))));
+    std::assert_matches!(Capture::merge([paths[0], "missing.pcap"]), Err(Error::Open(_)));
 }
 
 #[test]
@@ -141,7 +141,10 @@ fn records_are_those_of_the_program() {
 fn key_log_applies_to_records() {
     let path = "captures/44-kafkajs-tls13-chacha.pcap";
     assert_eq!(records(open(path)), []);
-    assert!(!records(open(path).with_key_log("captures/44-kafkajs-tls13-chacha.keylog").unwrap()).is_empty());
+    std::assert_matches!(
+        records(open(path).with_key_log("captures/44-kafkajs-tls13-chacha.keylog").unwrap())[..],
+        [_, ..]
+    );
     assert_eq!(open(path).analyze().unwrap().inconclusive, Some("no Kafka messages"));
 }
 
@@ -150,7 +153,7 @@ fn damage_is_reported() {
     let bytes = std::fs::read(project_path("captures/44-java-none.pcap")).unwrap();
     let cut = || Capture::from_reader(Cursor::new(bytes[..bytes.len() - 10].to_vec())).unwrap();
     let (records, errors): (Vec<_>, Vec<_>) = cut().records().unwrap().partition(Result::is_ok);
-    assert!(matches!(errors[..], [Err(Error::Damaged(_))]), "{errors:?}");
+    std::assert_matches!(errors[..], [Err(Error::Damaged(_))], "{errors:?}");
     assert_eq!(records.len(), 120);
     assert!(cut().analyze().unwrap().is_damaged);
 }
@@ -206,7 +209,7 @@ fn wrong_and_missing_records_are_marked() {
 #[test]
 fn dropping_an_iterator_ends_the_reading() {
     /// Empty packets without end. The channel closes when it is dropped.
-    struct Endless(#[allow(dead_code, reason = "it is only dropped")] std::sync::mpsc::Sender<()>);
+    struct Endless(#[expect(dead_code, reason = "it is only dropped")] std::sync::mpsc::Sender<()>);
     impl Read for Endless {
         fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
             std::io::repeat(0).read(buffer)
@@ -314,13 +317,13 @@ fn bytes_that_cannot_be_examined_dont_pass() {
     let response = kafkascope::minimal_response("ListGroups", 4).unwrap();
     check_exchange(&request, Some(&response)).unwrap();
     for length in 0..request.len() {
-        assert!(!violation(&request[..length], None).1.is_empty());
+        assert_ne!(violation(&request[..length], None).1, "");
     }
     for length in 0..response.len() {
-        assert!(!violation(&request, Some(&response[..length])).1.is_empty());
+        assert_ne!(violation(&request, Some(&response[..length])).1, "");
     }
     for wrong in [&request[4..], &[&request[..], &[0]].concat(), b"GET / HTTP/1.1\r\n\r\n"] {
-        assert!(!violation(wrong, None).1.is_empty());
+        assert_ne!(violation(wrong, None).1, "");
     }
 }
 
@@ -331,7 +334,7 @@ fn diagnostic_has_no_secret() {
     for position in 0..request.len() {
         let mut wrong = request.clone();
         wrong[position] = wrong[position].wrapping_sub(1);
-        let text = check_exchange(&wrong, None).err().map(|it| it.to_string()).unwrap_or_default();
+        let text = check_exchange(&wrong, None).err().map_or_default(|it| it.to_string());
         assert!(!text.contains("unter") && !text.contains("6e 74 65"), "{text}");
     }
 }

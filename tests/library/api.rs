@@ -115,7 +115,7 @@ fn captures_say_what_they_skip() {
     };
     let encrypted = || Capture::open("captures/44-kafkajs-tls13-chacha.pcap").unwrap();
     let skipped = missing(encrypted());
-    assert!(matches!(&skipped[..], [only] if only.ends_with("TLS connections not decrypted")), "{skipped:?}");
+    std::assert_matches!(&skipped[..], [only] if only.ends_with("TLS connections not decrypted"), "{skipped:?}");
     assert_eq!(missing(encrypted().with_filter("Produce").unwrap()), skipped);
     assert_eq!(missing(encrypted().with_key_log("captures/44-kafkajs-tls13-chacha.keylog").unwrap()), [""; 0]);
 }
@@ -137,10 +137,10 @@ fn secrets_are_withheld_by_default() {
     let messages = captured("44-java-sasl-plain.pcap");
     let token = messages.into_iter().find(|message| message.decoded.api() == Some("SaslAuthenticate")).unwrap().decoded;
     let password = |message: &Message| message.fields().find(|field| field.path.ends_with("password")).unwrap().value;
-    assert!(matches!(password(&token), Value::Withheld(_)));
+    std::assert_matches!(password(&token), Value::Withheld(_));
     assert!(token.to_string().contains("<withheld"));
-    assert!(matches!(encode(&token), Err(Error::Encode { .. })));
-    assert!(matches!(password(&token.show_secrets()), Value::String(_)));
+    std::assert_matches!(encode(&token), Err(Error::Encode { .. }));
+    std::assert_matches!(password(&token.show_secrets()), Value::String(_));
 }
 
 #[test]
@@ -158,15 +158,15 @@ fn error_messages() {
     let frame = minimal_request("Metadata", 12).unwrap();
     let text = |error: Error| error.to_string();
     let half = decode_request(&frame[..10]).unwrap_err();
-    assert!(matches!(half, Error::Incomplete { needed, available: 10 } if needed == frame.len()));
-    assert!(matches!(decode_request(&[]), Err(Error::Incomplete { needed: 4, available: 0 })));
-    assert!(matches!(decode_request(b"GET / HTTP/1.1"), Err(Error::InvalidSize { .. })));
+    std::assert_matches!(half, Error::Incomplete { needed, available: 10 } if needed == frame.len());
+    std::assert_matches!(decode_request(&[]), Err(Error::Incomplete { needed: 4, available: 0 }));
+    std::assert_matches!(decode_request(b"GET / HTTP/1.1"), Err(Error::InvalidSize { .. }));
     assert_eq!(text(minimal_request("Metadate", 1).unwrap_err()), "unknown API Metadate");
     assert_eq!(text(minimal_request("Metadata", 99).unwrap_err()), "unknown version 99 of Metadata");
     let body = |body| text(encode_request("Metadata", 12, &json!({ "body": body })).unwrap_err());
     assert!(body(json!({ "topics": [{ "nmae": "a" }] })).starts_with("body.topics[0].nmae: "));
     assert_eq!(body(json!({ "topics": [{ "name": 1 }] })), "body.topics[0].name: expected string, found a number");
     assert!(body(json!({ "topics": [{ "topicId": "x" }] })).starts_with("body.topics[0].topicId: expected uuid; "));
-    assert!(matches!(Capture::open("no such file"), Err(Error::Open(_))));
+    std::assert_matches!(Capture::open("no such file"), Err(Error::Open(_)));
     assert_eq!(text(Capture::open("Cargo.toml").unwrap_err()), "Cargo.toml: not a capture file: looks like text");
 }

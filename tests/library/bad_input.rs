@@ -68,7 +68,7 @@ impl Decoded {
 /// Parses the JSON of a message.
 fn parse_message(line: &str) -> Json {
     let json = Json::read(line.as_bytes()).unwrap_or_else(|error| panic!("{error}: {line}"));
-    assert!(matches!(json.at("type").text(), Some("request" | "response")), "{line}");
+    std::assert_matches!(json.at("type").text(), Some("request" | "response"), "{line}");
     json
 }
 
@@ -381,7 +381,7 @@ fn text_output_of_corrupt_captures() {
         for arguments in [&["show"][..], &["show", "--verbose"], &["export", "--format", "tree"]] {
             let output = assert_cmd::cargo::cargo_bin_cmd!("kafkascope").args(arguments).arg(&path).output().unwrap();
             let errors = String::from_utf8(output.stderr).unwrap();
-            assert!(matches!(output.status.code(), Some(0 | 2 | 3)), "{seed} {arguments:?}: {errors}");
+            std::assert_matches!(output.status.code(), Some(0 | 2 | 3), "{seed} {arguments:?}: {errors}");
             assert!(std::str::from_utf8(&output.stdout).is_ok());
         }
     }

@@ -186,7 +186,7 @@ fn other_data_is_not_recognized() {
         let avro = [&[0, 0, 0, 0, random.u8(1..), 10], &text.as_bytes()[..5], &[2]].concat();
         for bytes in [text.into_bytes(), noise, value, avro] {
             let answer = first(&catalog, &bytes, &Hint::None);
-            assert!(matches!(answer.finding, Finding::Unknown), "{}: {:?}", bytes.escape_ascii(), answer.remarks);
+            std::assert_matches!(answer.finding, Finding::Unknown, "{}: {:?}", bytes.escape_ascii(), answer.remarks);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Tests that involve several crates, or that use the program as well.
 #![cfg(test)]
-#![allow(clippy::cast_sign_loss, clippy::cast_possible_wrap, reason = "lengths and counts in tests are small")]
+#![expect(clippy::cast_sign_loss, reason = "lengths and counts in tests are small")]
 
 mod analysis;
 mod api;

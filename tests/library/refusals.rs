@@ -38,7 +38,7 @@ fn cases() -> Vec<Case> {
 
 /// The diagnostic as one line, which is empty if the exchange conforms.
 fn diagnostic(request: &[u8], response: Option<&[u8]>) -> String {
-    let text = check_exchange(request, response).err().map(|violations| violations.to_string()).unwrap_or_default();
+    let text = check_exchange(request, response).err().map_or_default(|violations| violations.to_string());
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 

@@ -37,7 +37,7 @@ fn call_everything() {
         open().with_key_log("/dev/null").map(drop),
     ];
     for outcome in outcomes {
-        assert!(matches!(outcome, Ok(()) | Err(Error::System { .. })), "{outcome:?}");
+        std::assert_matches!(outcome, Ok(()) | Err(Error::System { .. }), "{outcome:?}");
     }
     if let Err(violations) = check_exchange(&minimal_request("Metadata", 12).unwrap(), None) {
         assert!(violations.to_string().starts_with("cannot read the capture"), "{violations}");

@@ -1,6 +1,6 @@
 //! The tour is up to date, and its chapters contain what their titles say.
 
-#[allow(dead_code, reason = "its main function is for the tool")]
+#[expect(dead_code, reason = "its main function is for the tool")]
 #[path = "../../tools/src/make_tour.rs"]
 mod make_tour;
 

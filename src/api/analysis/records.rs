@@ -31,7 +31,7 @@ pub struct Records(Stream<Record>);
 /// topics is replaced by a text that says so.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Record {
     /// Number of its message in the capture.
     pub message: u64,
@@ -142,7 +142,7 @@ impl<'p> Renderer<'p> for RecordReader<'p> {
         part: &mut Self::Part,
         flush: &mut dyn FnMut(&mut Self::Part),
     ) -> FaultSummary {
-        let role = match rows.history.map(|history| history.role).unwrap_or_default() {
+        let role = match rows.history.map_or_default(|history| history.role) {
             model::Role::Produced => Role::Produced,
             model::Role::Fetched => Role::Fetched,
             model::Role::Replicated => Role::Replicated,

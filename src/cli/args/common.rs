@@ -14,7 +14,7 @@ use super::values::ValueOptions;
 
 /// Options that are accepted by all commands.
 #[derive(Debug, Args)]
-#[allow(clippy::struct_excessive_bools, reason = "options without a value")]
+#[expect(clippy::struct_excessive_bools, reason = "options without a value")]
 pub(crate) struct Common {
     #[command(flatten)]
     pub(crate) capture: CaptureOptions,
@@ -70,7 +70,7 @@ pub(crate) struct Common {
 
 /// Options for reading captures.
 #[derive(Debug, Args)]
-#[allow(clippy::struct_excessive_bools, reason = "options without a value")]
+#[expect(clippy::struct_excessive_bools, reason = "options without a value")]
 pub(crate) struct CaptureOptions {
     /// Stop after COUNT messages
     #[arg(short, long, value_name = "COUNT", allow_negative_numbers = true,

@@ -21,7 +21,7 @@ const OTHER_OUTPUTS: [&str; 7] = ["list", "fields", "exchanges", "records", "des
 
 /// What to print and to save.
 #[derive(Debug, Args)]
-#[allow(clippy::struct_excessive_bools, reason = "options without a value")]
+#[expect(clippy::struct_excessive_bools, reason = "options without a value")]
 pub(crate) struct SessionArgs {
     /// Print one line per message (default in a pipe)
     #[arg(long, conflicts_with = "export")]

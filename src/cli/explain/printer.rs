@@ -91,7 +91,7 @@ impl<'c> Printer<'c> {
 
     fn print_tree(&mut self, item: &Item<'_>, formatter: &TreeFormatter<'_, '_>) -> io::Result<()> {
         formatter.tree.count_problems(formatter.frame);
-        let mistake = item.diagnosis().map(|diagnosis| diagnosis.lines(formatter.frame)).unwrap_or_default();
+        let mistake = item.diagnosis().map_or_default(|diagnosis| diagnosis.lines(formatter.frame));
         match self.format {
             ExplainFormat::Text => {
                 if self.shows_bytes() {

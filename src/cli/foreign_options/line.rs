@@ -139,7 +139,7 @@ impl Line {
             match word.split_once('=') {
                 Some(("-f", filter)) if filter != "{}" => self.filters.push(filter.replace("{}", &literal(captured))),
                 Some((option @ "--fields", _)) => {
-                    let earlier = self.take(&[option]).map(|fields| fields + ",").unwrap_or_default();
+                    let earlier = self.take(&[option]).map_or_default(|fields| fields + ",");
                     self.add(option, Some(earlier + captured));
                 }
                 Some((option, value)) if option.ends_with('?') => {

@@ -22,7 +22,7 @@ pub(super) fn is_implied(command: &Command) -> bool {
 /// For a command that writes JSON, says so if the user has reason to expect one document, but gets lines.
 pub(super) fn note_lines(line: &CommandLine, file: Option<&Path>, terminal: Terminal) {
     let Some(note) = lines_note(&line.command) else { return };
-    let extension = file.map(content_extension).unwrap_or_default();
+    let extension = file.map_or_default(content_extension);
     let names_format = line.names_json || matches!(line.command, Command::Show(_));
     match &*extension {
         "ndjson" | "jsonl" => {}

@@ -63,7 +63,7 @@ fn row(catalog: &Catalog, name: &str, key: Option<i16>, message: &str) -> Row {
     let (since, until) = lifetime(catalog, message);
     let flexible = catalog.schema(message).map(|schema| schema.flexible).filter(|range| !range.is_empty());
     [
-        key.map(|key| key.to_string()).unwrap_or_default(),
+        key.map_or_default(|key| key.to_string()),
         name.to_owned(),
         if versions.is_empty() { "-".to_owned() } else { format!("{versions}{}", if unstable { "!" } else { "" }) },
         catalog.versions(message).to_string(),

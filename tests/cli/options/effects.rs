@@ -161,7 +161,6 @@ fn odd_request(port: u16) -> Vec<u8> {
 }
 
 /// The arguments that give a command its input.
-#[allow(clippy::match_same_arms, reason = "each has its own reason")]
 pub(super) fn input(command: &str, trial: &Trial) -> String {
     let other_input = if trial.capture == SMALL { None } else { Some(trial.capture) };
     match command {
@@ -268,7 +267,6 @@ fn common(command: &str, option: &str) -> Option<Trial> {
     })
 }
 
-#[allow(clippy::match_same_arms, reason = "each option has its own line")]
 fn own(command: &str, option: &str) -> Option<Trial> {
     Some(match (command, option) {
         ("live" | "list", "--exchanges") => flag(Changes("a line for each exchange")),

@@ -197,7 +197,7 @@ fn read(json: &Json) -> Message {
     let is_response = json["type"] == "response";
     let schema_name = format!("{}{}", json["api"].as_str().unwrap(), if is_response { "Response" } else { "Request" });
     let mut reader = Reader {
-        definitions: json["apiVersion"].as_i64().map(|version| definitions(&schema_name, version)).unwrap_or_default(),
+        definitions: json["apiVersion"].as_i64().map_or_default(|version| definitions(&schema_name, version)),
         time: json["time"].as_str().unwrap().parse::<jiff::Timestamp>().unwrap().as_nanosecond() as i64,
         schema_name,
         message: Message {

@@ -233,9 +233,9 @@ fn keeps_tls_records_without_their_keys() {
     let with_keys = ["--keylog", keys.to_str().unwrap()];
     let saved = Saved::of(&capture, &with_keys);
     assert!(saved.report.contains("TLS connections need the key log"), "{}", saved.report);
-    assert!(saved.packets == captured_packets(&capture));
+    assert_eq!(saved.packets, captured_packets(&capture));
     assert!(!fs::read(&saved.path).unwrap().windows(14).any(|part| part == b"TRAFFIC_SECRET"));
-    assert!(Saved::of(&capture, &[]).packets == saved.packets);
+    assert_eq!(Saved::of(&capture, &[]).packets, saved.packets);
 }
 
 #[test]

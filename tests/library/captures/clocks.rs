@@ -80,7 +80,7 @@ fn compare_times(name: &str, messages: &[Json], times: &[i128]) -> usize {
     let by_index: BTreeMap<i64, i128> =
         messages.iter().map(|message| (message.at("index").int().unwrap(), time_of(message))).collect();
     let mut unknown = 0;
-    let timed: BTreeSet<i64> = messages
+    let measured: BTreeSet<i64> = messages
         .iter()
         .filter(|message| *message.at("latencyMs") != Json::Null)
         .flat_map(|message| [message.at("index").int().unwrap(), message.at("request").int().unwrap()])
@@ -88,7 +88,7 @@ fn compare_times(name: &str, messages: &[Json], times: &[i128]) -> usize {
     for message in messages {
         let time = time_of(message);
         let text: Timestamp = message.at("time").text().unwrap().parse().unwrap();
-        let is_timed = timed.contains(&message.at("index").int().unwrap());
+        let is_timed = measured.contains(&message.at("index").int().unwrap());
         assert!(text.as_nanosecond() == time || !is_timed && ESTIMATED.contains(&name), "{name}");
         match message.at("request").int() {
             Some(request) if is_timed => {

@@ -241,7 +241,7 @@ fn packets_above_64_kib() {
     let usual = decode(&catalog, file(packets(1400).iter().map(|tcp| v4(tcp)).collect())).0;
     let usual_6 = decode(&catalog, file(packets(1400).iter().map(|tcp| v6(tcp, false)).collect())).0;
     assert_eq!(usual.len(), 3);
-    assert!(without(&usual, &addresses) == without(&usual_6, &addresses));
+    assert_eq!(without(&usual, &addresses), without(&usual_6, &addresses));
     for longest in [65_000, 65_515, 65_516, 100_000, 150_000, 262_000] {
         assert!(decode(&catalog, file(packets(longest).iter().map(|tcp| v4(tcp)).collect())).0 == usual, "{longest}");
         for is_jumbo in [false, true] {
@@ -368,7 +368,7 @@ fn garbage_between_records() {
         let garbage = [0xde, 0xad, 0xbe, 0xef, 0xff];
         let file = pcapng(&base.packets, Block::Enhanced, 3, &garbage);
         let (messages, counters, damages) = decode_merged(&catalog, vec![file], Options::default());
-        assert!(messages == base.messages);
+        assert_eq!(messages, base.messages);
         // Twenty errors, then one for the rest.
         assert_eq!((counters.segments, damages), (base.packets.len() as u64, 21));
 
@@ -380,7 +380,7 @@ fn garbage_between_records() {
             broken.extend(&garbage[..number % 2 * garbage.len()]);
         }
         let (messages, counters, damages) = decode_merged(&catalog, vec![broken], Options::default());
-        assert!(messages == base.messages);
+        assert_eq!(messages, base.messages);
         assert_eq!((counters.segments, damages), (base.packets.len() as u64, 21));
     }
 }
@@ -460,7 +460,7 @@ fn checksums_are_only_checked_on_request() {
         };
         let all = base.rewritten(101, &|_, ip| vec![valid(ip)]);
         let (messages, counters, _) = decode_merged(&catalog, vec![all], options());
-        assert!(messages == base.messages);
+        assert_eq!(messages, base.messages);
         assert_eq!((counters.segments, counters.wrong_checksums), (base.packets.len() as u64, 0));
 
         // Before each packet, insert a corrupted copy: in the data, the TCP checksum, or the IPv4 header.
@@ -479,7 +479,7 @@ fn checksums_are_only_checked_on_request() {
         };
         let mixed = base.rewritten(101, &with_corrupted);
         let (messages, counters, _) = decode_merged(&catalog, vec![mixed.clone()], options());
-        assert!(messages == base.messages);
+        assert_eq!(messages, base.messages);
         let count = base.packets.len() as u64;
         assert_eq!((counters.segments, counters.wrong_checksums), (count, count));
         let (_, counters, _) = decode_merged(&catalog, vec![mixed], Options::default());

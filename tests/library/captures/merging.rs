@@ -189,7 +189,7 @@ fn aligns_clocks_through_a_third_capture_also_in_the_index() {
     let middle = skewed(&packets[20..45], -5000 * MILLISECOND, Packet::clone);
     let last = skewed(&packets[40..], -9000 * MILLISECOND, Packet::clone);
     let parts = [&last[..], &packets[..25], &middle];
-    assert!(content(&decode(&parts), &[]) == content(&decode(&[&packets]), &[]));
+    assert_eq!(content(&decode(&parts), &[]), content(&decode(&[&packets]), &[]));
 
     let folder = tempfile::tempdir().unwrap();
     let paths = ["a", "b", "c"].map(|name| folder.path().join(name));

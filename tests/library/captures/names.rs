@@ -59,7 +59,7 @@ fn host_names_are_shown_on_request() {
     let messages = lines(run(&["export", &path]).as_bytes());
     assert!(messages.iter().all(|message| *message.at("brokerName") == Json::Null));
     let stripped: Vec<_> = messages.iter().map(|message| message.without(&["interfaces"])).collect();
-    assert!(stripped == plain);
+    assert_eq!(stripped, plain);
     for message in &messages {
         // Packets alternate between interfaces 0 and 1.
         let of_packets = |number: i64| {
@@ -77,7 +77,7 @@ fn host_names_are_shown_on_request() {
     assert!(with_names.iter().all(|message| message.at("brokerName").text() == Some("kafka-1.example")));
     assert!(with_names.iter().all(|message| *message.at("clientName") == Json::Null));
     let stripped: Vec<_> = with_names.iter().map(|message| message.without(&["brokerName"])).collect();
-    assert!(stripped == messages);
+    assert_eq!(stripped, messages);
     let first = messages[0].at("interfaces").elements()[0].text().unwrap();
     let trees = run(&["export", "--names", "--format", "tree", "-c", "1", &path]);
     assert!(

@@ -86,7 +86,7 @@ impl Base {
     fn of(catalog: &Catalog, name: &'static str) -> Self {
         let path = project_path("captures").join(name);
         let packets = ip_packets(&read(&path));
-        let log = key_log(&path).map(|log| read(&log)).unwrap_or_default();
+        let log = key_log(&path).map_or_default(|log| read(&log));
         let records = if log.is_empty() { BTreeMap::new() } else { records(&packets) };
         let messages = decode(catalog, packets.clone(), &log);
         let count = messages.len();

@@ -263,7 +263,7 @@ fn midstream_captures_have_no_handshakes() {
             while let Some((size, after)) = rest.split_first_chunk() {
                 rest = after.get(u32::from_be_bytes(*size) as usize..).expect("a complete frame");
             }
-            assert!(rest.is_empty());
+            assert_eq!(rest, b"");
         }
     }
 }

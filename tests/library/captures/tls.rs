@@ -82,7 +82,7 @@ fn captures() -> Vec<(PathBuf, Vec<u8>, Vec<u8>)> {
         }
     }
     found.sort();
-    assert!(!found.is_empty());
+    std::assert_matches!(found[..], [_, ..]);
     found
 }
 
@@ -196,7 +196,7 @@ fn decryption_secrets_can_be_anywhere() {
     let catalog = Catalog::builtin();
     let bytes = std::fs::read(project_path("captures/44-aiokafka-tls13-ng-secrets.pcapng")).unwrap();
     let (secrets, rest): (Vec<_>, Vec<_>) = blocks(&bytes).into_iter().partition(|(kind, _)| *kind == SECRETS);
-    assert!(!secrets.is_empty());
+    std::assert_matches!(secrets[..], [_, ..]);
     let first = rest.iter().position(|(kind, _)| *kind == PACKET).unwrap();
     let at = |place: usize, more: &[(u32, Vec<u8>)]| {
         let (before, after) = rest.split_at(place);

@@ -58,7 +58,7 @@ fn detects_modified_messages() {
             };
             put(byte ^ 0x40);
             let error = index.message(number, &mut buffer).unwrap_err();
-            assert!(matches!(error, IndexError::Modified { .. }), "{number} {at}: {error}");
+            std::assert_matches!(error, IndexError::Modified { .. }, "{number} {at}: {error}");
             put(byte);
         }
     }

@@ -166,11 +166,11 @@ fn rereads_comments() {
     // The first message follows the two handshake packets, which have comments as well.
     assert_eq!(commented.comments_before(1).unwrap(), ["gr\u{fc}n", "second"].repeat(3));
     assert_eq!(commented.comments_before(2).unwrap(), ["gr\u{fc}n", "second"]);
-    assert!(commented.comments_before(3).unwrap().is_empty());
+    assert_eq!(commented.comments_before(3).unwrap(), [""; 0]);
     // Slices keep the comments that lists leave out.
     let stamped = build_index(&catalog, &Input::Pipe(pcapng(&frames, &[b"PID=4711", b"second"])));
     assert_eq!(stamped.comments_before(2).unwrap(), ["second"]);
     assert_eq!(stamped.packet_comments(2).unwrap(), ["PID=4711", "second"]);
     let uncommented = build_index(&catalog, &Input::Pipe(pcapng(&frames, &[])));
-    assert!(uncommented.packet_comments(1).unwrap().is_empty());
+    assert_eq!(uncommented.packet_comments(1).unwrap(), [""; 0]);
 }

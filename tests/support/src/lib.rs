@@ -1,14 +1,6 @@
 //! What the tests of all crates share.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::missing_panics_doc,
-    reason = "a test fails by panicking"
-)]
-#![allow(clippy::cast_sign_loss, clippy::cast_possible_wrap, reason = "lengths and counts in tests are small")]
-#![allow(missing_docs, clippy::return_self_not_must_use, reason = "only tests use it")]
+#![expect(clippy::missing_panics_doc, reason = "a test fails by panicking")]
+#![expect(missing_docs, clippy::return_self_not_must_use, reason = "only tests use it")]
 
 pub mod calls;
 pub mod capture;

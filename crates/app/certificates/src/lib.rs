@@ -12,7 +12,7 @@
 //! aren't downloaded.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
-#![allow(missing_docs, reason = "it has no users outside of the workspace")]
+#![expect(missing_docs, reason = "it has no users outside of the workspace")]
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
 
 pub mod certificate;

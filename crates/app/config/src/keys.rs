@@ -338,7 +338,7 @@ mod tests {
         assert_eq!(keymap.press(Key::parse("7").unwrap()), Pressed::Pending);
         assert_eq!(keymap.keys_of(Action::SelectRange), [""; 0]);
         let both = Keymap::new(&[change("view", "V"), change("select-range", "V")]);
-        assert!(matches!(both, Err(KeysError::Duplicate { .. })));
+        std::assert_matches!(both, Err(KeysError::Duplicate { .. }));
     }
 
     #[test]

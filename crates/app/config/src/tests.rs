@@ -46,7 +46,7 @@ fn parses_all_settings() {
     assert_eq!(config.keymap.keys_of(Action::Quit), ["x"]);
     assert_eq!(config.keymap.keys_of(Action::Move(super::action::Motion::Down)), ["n", "ctrl-n"]);
     assert_eq!(config.keymap.keys_of(Action::SearchNext), ["gn"]);
-    assert!(config.keymap.keys_of(Action::Suspend).is_empty());
+    assert_eq!(config.keymap.keys_of(Action::Suspend), [""; 0]);
     assert_eq!(config.background, Some(Background::Light));
     assert_eq!(config.depth, Some(ColorDepth::Palette));
     assert_eq!(config.time, TimeFormat::Delta);

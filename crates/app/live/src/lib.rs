@@ -9,7 +9,7 @@
 //! processes that a [`ClientFinder`] has found.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
-#![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
+#![expect(missing_docs, reason = "it has no users outside of the workspace")]
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
 
 mod blocks;
@@ -262,7 +262,7 @@ impl Live {
             let message = "kafkascope-capture is missing; install it next to kafkascope".to_owned();
             return Err(LiveError::Failed { what, message, cause: FailureCause::Other });
         };
-        let namespace_of = Some(process.id()).filter(|_| !process.shares_network());
+        let namespace_of = (!process.shares_network()).then_some(process.id());
         let live = Self::start_any(&what, tools, options, is_over)?.annotated(namespace_of, options);
         // The capture keeps the namespace alive, so it would stay silent after the end of a container.
         let watched = Arc::downgrade(&live.capturing);
@@ -565,7 +565,7 @@ impl Capturing {
         let code = self.program.wait();
         // The exit code of ssh for its own errors.
         if self.is_remote && matches!(code, None | Some(255)) {
-            let cause = error::unusual(&self.program.notes()).map(|cause| format!(": {cause}")).unwrap_or_default();
+            let cause = error::unusual(&self.program.notes()).map_or_default(|cause| format!(": {cause}"));
             return Some(format!("the connection ended before the last packets arrived{cause}"));
         }
         (code != Some(0) && !self.is_stopped()).then(|| error::last_words(&self.program.notes()))

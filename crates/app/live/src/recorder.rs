@@ -111,7 +111,7 @@ impl Recorder {
             path: path.to_owned(),
             ring,
             readers,
-            files: counted.as_ref().map(Earlier::captures).unwrap_or_default(),
+            files: counted.as_ref().map_or_default(Earlier::captures),
             first_number: number,
             number,
             written: 0,

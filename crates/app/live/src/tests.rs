@@ -361,12 +361,11 @@ fn interprets_errors_of_each_program() {
         let notes: Vec<String> = notes.iter().map(|note| (*note).to_owned()).collect();
         LiveError::of(tool, Some("eth0"), Some(code.into()), &notes)
     };
-    assert!(matches!(
+    std::assert_matches!(
         of(&own, EXIT_UNAVAILABLE, &["no libpcap"]),
-        LiveError::Unavailable { message } if message == "no libpcap"
-    ));
+        LiveError::Unavailable { message } if message == "no libpcap");
     let refused = of(&own, EXIT_NOT_PERMITTED, &["socket: Operation not permitted"]);
-    assert!(matches!(refused, LiveError::NotPermitted { .. }));
+    std::assert_matches!(refused, LiveError::NotPermitted { .. });
     assert!(refused.to_string().starts_with("cannot capture on eth0: permission denied; "), "{refused}");
     let message = of(&own, 1, &["there is no such interface; there are lo"]).to_string();
     assert_eq!(message, "cannot capture on eth0: there is no such interface; there are lo");
@@ -376,7 +375,7 @@ fn interprets_errors_of_each_program() {
         "tcpdump: eth0: You don't have permission to perform this capture on that device",
         "(socket: Operation not permitted)",
     ];
-    assert!(matches!(of(&tcpdump, 1, &notes), LiveError::NotPermitted { .. }));
+    std::assert_matches!(of(&tcpdump, 1, &notes), LiveError::NotPermitted { .. });
     let notes = [
         "tcpdump: WARNING: any: That device doesn't support promiscuous mode",
         "tcpdump: can't parse filter expression: syntax error",

@@ -2,7 +2,7 @@
 //!
 //! Each capture is reduced to a [`Snapshot`]: subjects with named facts. `matching` joins the subjects, `value` decides
 //! whether two facts differ and by how much, and the formats only draw the result.
-#![allow(clippy::cast_precision_loss, reason = "rates and shares are approximate")]
+#![expect(clippy::cast_precision_loss, reason = "rates and shares are approximate")]
 
 mod client;
 mod cluster;

@@ -3,7 +3,7 @@
 //! Its work isn't done per message, so it is optimized for size, which compiles faster.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
-#![allow(missing_docs, reason = "it has no users outside of the workspace")]
+#![expect(missing_docs, reason = "it has no users outside of the workspace")]
 
 mod completeness;
 pub mod describe;

@@ -101,11 +101,10 @@ impl InputOptions {
         if self.has_host_names {
             captures.names().use_host_names();
         }
-        let late = self.brokers.as_ref().map(|brokers| brokers.late_names().clone()).unwrap_or_default();
+        let late = self.brokers.as_ref().map_or_default(|brokers| brokers.late_names().clone());
         let topics = topic_sources::known(&captures, &self.topics, &late);
         let queued = move || {
-            let Backlog { arrived, waiting, .. } =
-                control.as_ref().map(|control| control.backlog()).unwrap_or_default();
+            let Backlog { arrived, waiting, .. } = control.as_ref().map_or_default(|control| control.backlog());
             Queued { arrived, waiting }
         };
         Indexer::new(index, *captures, self.conversation.clone())
@@ -180,7 +179,7 @@ impl Document {
 
     /// Summarizes the names of inputs.
     pub fn name_of(paths: &[PathBuf]) -> String {
-        let first = paths.first().map(|path| path.display().to_string()).unwrap_or_default();
+        let first = paths.first().map_or_default(|path| path.display().to_string());
         let first = if first == "-" { "standard input".to_owned() } else { first };
         match paths.len() {
             0 | 1 => first,

@@ -228,7 +228,7 @@ impl InputProgress {
 
     /// What waits between a live source and the index. Nothing does after the end of the input.
     pub(crate) fn backlog(&self) -> Backlog {
-        let backlog = self.control.as_ref().map(|control| control.backlog()).unwrap_or_default();
+        let backlog = self.control.as_ref().map_or_default(|control| control.backlog());
         if self.has_ended() { Backlog { waiting: 0, ..backlog } } else { backlog }
     }
 

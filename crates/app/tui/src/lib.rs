@@ -5,7 +5,7 @@
 //! document is an [`App`](app::App), which passes the [actions](kafkascope_config::action) of keys to its [`components`].
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
-#![allow(missing_docs, reason = "it has no users outside of the workspace")]
+#![expect(missing_docs, reason = "it has no users outside of the workspace")]
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
 
 use std::path::PathBuf;

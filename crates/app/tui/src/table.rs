@@ -122,7 +122,7 @@ impl Table {
     /// Sorts and folds the rows in memory.
     fn arrange(&mut self) {
         let Some(rows) = self.sheet.rows.made() else { return };
-        let sorted_rows = self.sort.map(|(section, _)| self.sheet.positions(section)).unwrap_or_default();
+        let sorted_rows = self.sort.map_or_default(|(section, _)| self.sheet.positions(section));
         self.order = self.sort.and_then(|(section, column)| {
             let align = self.sheet.sections.get(section)?.columns.get(column)?.align;
             let keys = sorted_rows.clone().filter_map(|at| Some((Key::of(rows.get(at as usize)?, column), at)));
@@ -167,7 +167,7 @@ impl Table {
 
     /// `None` also for a stored row that isn't loaded yet.
     fn row(&self, index: u64) -> Option<&Row> {
-        let position = Some(self.position_of(self.rank(index))).filter(|_| index < self.len())?;
+        let position = (index < self.len()).then_some(self.position_of(self.rank(index)))?;
         self.sheet.rows.made().map_or_else(|| self.loaded.get(&position), |rows| rows.get(position as usize))
     }
 
@@ -326,7 +326,7 @@ impl Table {
             len,
             cursor: self.rank(self.scroll.cursor),
             section: ranks.start..ranks.end.min(len),
-            columns: self.sheet.sections.get(section).map(|it| it.columns.clone()).unwrap_or_default(),
+            columns: self.sheet.sections.get(section).map_or_default(|it| it.columns.clone()),
         }
     }
 

@@ -137,7 +137,7 @@ impl Terminal {
     }
 
     /// The part of the terminal that is drawn.
-    #[allow(clippy::unused_self, reason = "changes of the size are only reported while the terminal is open")]
+    #[expect(clippy::unused_self, reason = "changes of the size are only reported while the terminal is open")]
     pub(crate) fn area(&self) -> Rect {
         screen::area()
     }
@@ -163,7 +163,7 @@ impl Terminal {
     }
 
     /// Makes the next [`draw`](Self::draw) clear the terminal and write everything again.
-    #[allow(clippy::unnecessary_wraps, reason = "callers treat all requests to the terminal alike")]
+    #[expect(clippy::unnecessary_wraps, reason = "callers treat all requests to the terminal alike")]
     pub(crate) fn clear(&mut self) -> io::Result<()> {
         self.screen = Screen::default();
         Ok(())

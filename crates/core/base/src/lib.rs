@@ -5,11 +5,11 @@
 //! This crate is a part of kafkascope, and has no stable API of its own.
 
 pub mod bits;
-#[allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
+#[expect(missing_docs, reason = "it has no users outside of the workspace")]
 pub mod bounded;
 pub mod checks;
 pub mod cpu_priority;
-#[allow(missing_docs, reason = "it has no users outside of the workspace")]
+#[expect(missing_docs, reason = "it has no users outside of the workspace")]
 pub mod der;
 pub mod duration;
 pub mod json_syntax;
@@ -18,7 +18,7 @@ pub mod percentile;
 pub mod quantity;
 pub mod saved_text;
 pub mod small_file;
-#[allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
+#[expect(missing_docs, reason = "it has no users outside of the workspace")]
 pub mod spread;
 pub mod suggest;
 pub mod table;

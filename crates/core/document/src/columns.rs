@@ -80,7 +80,7 @@ impl<'a, R> Columns<'a, R> {
         self.add_boxed(heading, Box::new(get));
     }
 
-    #[allow(clippy::indexing_slicing, reason = "the column was just added")]
+    #[expect(clippy::indexing_slicing, reason = "the column was just added")]
     fn add_boxed(&mut self, heading: Heading, get: Getter<'a, R, Cell>) -> &mut Column<'a, R> {
         let layout = Layout { is_detail: self.adds_details, ..Layout::default() };
         let position = self.all.len();

@@ -5,7 +5,7 @@
 //! HTML is in `kafkascope_pages::html`, and the terminal UI has its own.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
-#![allow(missing_docs, reason = "it has no users outside of the workspace")]
+#![expect(missing_docs, reason = "it has no users outside of the workspace")]
 
 mod columns;
 mod counted;

@@ -50,7 +50,7 @@ pub struct Heading {
 
 /// Where and how people see a column.
 #[derive(Debug, Clone, Copy, Default)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Layout {
     /// By default, numbers are aligned to the right, and texts to the left.
     pub align: Option<Align>,

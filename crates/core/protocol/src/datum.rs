@@ -70,7 +70,7 @@ pub enum Name<'a> {
 
 /// A value with parts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[allow(missing_docs, reason = "as in JSON")]
+#[expect(missing_docs, reason = "as in JSON")]
 pub enum Container {
     Object,
     Array,
@@ -274,7 +274,7 @@ fn container(member: Member<'_>) -> Container {
     if matches!(member.ty(), Type::Value(Encoding::Map, ..)) { Container::Object } else { Container::Array }
 }
 
-#[allow(clippy::inline_always, reason = "the kind of scope or value is known where the decoder calls these")]
+#[expect(clippy::inline_always, reason = "the kind of scope or value is known where the decoder calls these")]
 impl<'p, S: Sink + ?Sized> Visitor<'p> for Mapper<'_, 'p, S> {
     #[inline(always)]
     fn enter(&mut self, scope: Scope<'p>, _: u32) {
@@ -362,7 +362,7 @@ impl<'p, S: Sink + ?Sized> Visitor<'p> for Mapper<'_, 'p, S> {
 }
 
 /// A value without its logical type.
-#[allow(clippy::inline_always, reason = "the kind of value is often known where this is called")]
+#[expect(clippy::inline_always, reason = "the kind of value is often known where this is called")]
 #[inline(always)]
 fn scalar<'a>(plan: &'a Plan, ty: Type, value: Value<'a>) -> Scalar<'a> {
     match value {

@@ -115,7 +115,7 @@ pub struct Mistake {
 
 /// Kinds of mistakes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-#[allow(missing_docs, reason = "see `name`")]
+#[expect(missing_docs, reason = "see `name`")]
 pub enum Kind {
     Version,
     Header,

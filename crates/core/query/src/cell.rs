@@ -129,7 +129,7 @@ impl Cell {
         }
     }
 
-    #[allow(clippy::cast_precision_loss, reason = "the exact number decides ties")]
+    #[expect(clippy::cast_precision_loss, reason = "the exact number decides ties")]
     fn magnitude(&self) -> (u8, f64, i64) {
         let number = match *self {
             Self::Null => return (0, 0.0, 0),
@@ -145,7 +145,7 @@ impl Cell {
     }
 
     /// The number by which a web page or the terminal UI sorts the cell, unless it is a text.
-    #[allow(clippy::cast_precision_loss, reason = "it only decides the order")]
+    #[expect(clippy::cast_precision_loss, reason = "it only decides the order")]
     pub fn number(&self) -> Option<f64> {
         match *self {
             Self::Int(number) | Self::Id(number) | Self::Duration(number) | Self::Time(number) => Some(number as f64),
@@ -240,7 +240,7 @@ impl<T: Into<Cell>> From<Option<T>> for Cell {
 
 /// Durations become milliseconds with up to three decimals.
 impl From<Cell> for Value {
-    #[allow(clippy::cast_precision_loss, reason = "it is exact for 285 years")]
+    #[expect(clippy::cast_precision_loss, reason = "it is exact for 285 years")]
     fn from(cell: Cell) -> Self {
         match cell {
             Cell::Null => Self::Null,
@@ -291,7 +291,7 @@ impl<'c> CellRef<'c> {
 
     /// A duration as the tables of `export` have it.
     #[inline]
-    #[allow(clippy::cast_precision_loss, reason = "it is exact for up to 104 days")]
+    #[expect(clippy::cast_precision_loss, reason = "it is exact for up to 104 days")]
     pub fn milliseconds(nanoseconds: i64) -> Self {
         Self::Float(nanoseconds as f64 / 1e6)
     }

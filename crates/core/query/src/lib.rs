@@ -3,7 +3,7 @@
 //! Knows no models and no threads.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
-#![allow(missing_docs, reason = "it has no users outside of the workspace")]
+#![expect(missing_docs, reason = "it has no users outside of the workspace")]
 
 pub mod acquired;
 mod batch;

@@ -323,7 +323,7 @@ impl<'p> RowBuilder<'p> {
         });
         let summary = self.summarizer.summarize(message);
         row.push(Cell::Errors, |text| text.push_str(summary.errors));
-        row.pace = message.latency().map(Pace::of).unwrap_or_default();
+        row.pace = message.latency().map_or_default(Pace::of);
         row.push(Cell::Summary, |text| text.push_str(summary.text));
         if let Some(answered) =
             message.request.as_ref().filter(|answered| answered.latency >= MIN_WAIT || answered.timing.transfer >= LONG)

@@ -39,9 +39,9 @@ pub fn explain_part(part: &Part<'_>, bytes: &[u8]) -> String {
         Part::ArrayLength { compact: true, .. } | Part::ByteLength { compact: true, .. } => compact(bytes),
         Part::Marker(Marker::Branch | Marker::BlockCount | Marker::BlockSize, _) => zigzag(bytes),
         Part::TaggedCount { .. } | Part::Tag(_) | Part::TagSize(_) | Part::FieldKey { .. } | Part::FieldSize(_) => {
-            varint(bytes).map(|(text, _)| text).unwrap_or_default()
+            varint(bytes).map_or_default(|(text, _)| text)
         }
-        Part::Prefix(..) if bytes.len() != 2 => varint(bytes).map(|(text, _)| text).unwrap_or_default(),
+        Part::Prefix(..) if bytes.len() != 2 => varint(bytes).map_or_default(|(text, _)| text),
         Part::Size(_) | Part::ArrayLength { .. } | Part::ByteLength { .. } | Part::Prefix(..) => {
             format!("{} bytes, big-endian", bytes.len())
         }

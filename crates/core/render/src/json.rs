@@ -196,9 +196,9 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
         self.push_level(Level {
             key_start,
             value_start: self.out.len(),
-            order: of.map(FieldOrder::of).unwrap_or_default(),
+            order: of.map_or_default(FieldOrder::of),
             is_array: bracket == b'[',
-            topic: of.map(TopicName::of).unwrap_or_default(),
+            topic: of.map_or_default(TopicName::of),
             ..Level::default()
         });
         self.out.push(bracket);
@@ -253,7 +253,7 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
     }
 
     /// Writes the key of a field; elements have none. Returns where it starts.
-    #[allow(clippy::inline_always, reason = "a call takes as long as writing the key")]
+    #[expect(clippy::inline_always, reason = "a call takes as long as writing the key")]
     #[inline(always)]
     fn key(&mut self, member: Member<'_>) -> usize {
         let start = self.out.len();
@@ -387,7 +387,7 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
         self.out.extend_from_slice(if is_array { b"}," } else { b"," });
     }
 
-    #[allow(clippy::inline_always, reason = "`value` has a version for integers")]
+    #[expect(clippy::inline_always, reason = "`value` has a version for integers")]
     #[inline(always)]
     fn write_value(&mut self, member: Member<'_>, value: Value<'_>) {
         if let Some(batch) = self.level.batch
@@ -535,7 +535,7 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
 }
 
 impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
-    #[allow(clippy::inline_always, reason = "the type of the scope is known where this is called")]
+    #[expect(clippy::inline_always, reason = "the type of the scope is known where this is called")]
     #[inline(always)]
     fn enter(&mut self, scope: Scope<'p>, offset: u32) {
         let start = self.out.len();
@@ -574,7 +574,7 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
         }
     }
 
-    #[allow(clippy::inline_always, reason = "as for `enter`")]
+    #[expect(clippy::inline_always, reason = "as for `enter`")]
     #[inline(always)]
     fn leave(&mut self, scope: Scope<'p>, _: u32) {
         match scope {
@@ -683,7 +683,7 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
         self.out.push(b',');
     }
 
-    #[allow(clippy::inline_always, reason = "the type of the value is known where this is called")]
+    #[expect(clippy::inline_always, reason = "the type of the value is known where this is called")]
     #[inline(always)]
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
         match value {
@@ -715,7 +715,7 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
         }
     }
 
-    #[allow(
+    #[expect(
         clippy::inline_always,
         reason = "the type of the part is known where this is called, and most have no output"
     )]

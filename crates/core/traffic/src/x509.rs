@@ -3,7 +3,7 @@
 //! Only [`host`] judges. Reading tolerates more than DER allows: negative serial numbers, any characters in strings, lengths
 //! that aren't minimal, a wrong class in most tags, and further values at the end of a sequence. Signatures are checked
 //! on the original bytes, so none of this changes what an issuer has signed.
-#![allow(missing_docs, reason = "it has no users outside of the workspace")]
+#![expect(missing_docs, reason = "it has no users outside of the workspace")]
 
 pub mod extension;
 pub mod host;

@@ -1,6 +1,5 @@
 //! Malicious traffic: memory is bounded, counters are right, and Kafka messages in between are found.
 #![cfg(test)]
-#![allow(clippy::cast_sign_loss, clippy::cast_possible_wrap, reason = "lengths and counts in tests are small")]
 
 use std::io::Read;
 

@@ -24,7 +24,7 @@ pub(crate) struct Cases {
 
 /// One occurrence of a problem, not yet in words.
 #[derive(Debug)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(crate) struct Case {
     pub info: &'static Info,
     pub subject: Subject,

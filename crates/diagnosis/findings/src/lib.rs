@@ -4,7 +4,7 @@
 //! about them is on the Markdown page beside it. [`check()`] links the cases of all rules to their causes, and renders them.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
-#![allow(missing_docs, reason = "it has no users outside of the workspace")]
+#![expect(missing_docs, reason = "it has no users outside of the workspace")]
 
 mod advice;
 mod bottleneck;

@@ -4,7 +4,7 @@
 //! show together). Each only imports the ones before it.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
-#![allow(missing_docs, reason = "it has no users outside of the workspace")]
+#![expect(missing_docs, reason = "it has no users outside of the workspace")]
 
 pub mod analysis;
 pub mod batch_outcomes;

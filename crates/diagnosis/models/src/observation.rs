@@ -60,7 +60,7 @@ use self::values::BatchValues;
 
 /// A message, reduced to what models and findings need.
 #[derive(Debug, Clone)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Observation<'p> {
     /// Number of the message.
     pub index: u64,

@@ -165,7 +165,7 @@ impl Aligner {
     /// Makes room for a line.
     fn fit(&mut self, cells: &[&str], last: &str) {
         let (count, mut has_grown) = (self.columns.len(), false);
-        let last = Some(&last).filter(|_| cells.len() + 1 == count && self.window.is_some());
+        let last = (cells.len() + 1 == count && self.window.is_some()).then_some(&last);
         for (column, cell) in self.columns.iter_mut().zip(cells.iter().chain(last)) {
             let may_shrink = self.window.is_some() && column.may_shrink();
             // A text has at least as many bytes as columns.
@@ -258,7 +258,7 @@ pub(crate) fn pad(out: &mut Vec<u8>, count: usize) {
 /// The lines of a text.
 fn split(mut text: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
-        let (line, rest) = split_at_byte(text, b'\n').or(Some((text, "")).filter(|_| !text.is_empty()))?;
+        let (line, rest) = split_at_byte(text, b'\n').or((!text.is_empty()).then_some((text, "")))?;
         text = rest;
         Some(line)
     })

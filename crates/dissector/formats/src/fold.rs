@@ -114,8 +114,8 @@ pub fn cells(line: &fold::Line, clock: &Clock<'_>) -> [String; 6] {
     [
         format!("{}×", units::text(units::grouped, line.count)),
         clock.period(line.first.time, line.last.time),
-        line.pace.map(|gap| brief(gap) + each_client).unwrap_or_default(),
-        line.median_latency.map(brief).unwrap_or_default(),
+        line.pace.map_or_default(|gap| brief(gap) + each_client),
+        line.median_latency.map_or_default(brief),
         first,
         line.action.clone(),
     ]

@@ -29,7 +29,7 @@ impl fmt::Debug for Format {
 
 /// Options for all formats. Each format uses those that apply to it.
 #[derive(Debug, Clone)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct FormatOptions<'p> {
     /// How to decode records and nested payloads.
     pub decoding: DecodeOptions<'p>,

@@ -164,7 +164,7 @@ impl InputMessage {
             let Some(inner) = child(value, step) else { break };
             value = inner.get();
         }
-        let offset = value.as_ptr().addr() - whole.as_ptr().addr();
+        let offset = whole.substr_range(value).map_or(0, |place| place.start);
         let before = whole.get(..offset).unwrap_or_default();
         at_line(self.first_line + before.matches('\n').count(), error)
     }

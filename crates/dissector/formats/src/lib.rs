@@ -1,7 +1,7 @@
 //! Writes each message, record or row: as a line, a tree, JSON, CSV, Parquet or a capture. It also reads that JSON again.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
-#![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
+#![expect(missing_docs, reason = "it has no users outside of the workspace")]
 
 pub mod aligned;
 pub mod capture_notes;

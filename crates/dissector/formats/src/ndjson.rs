@@ -1,5 +1,5 @@
 //! One line of JSON per message.
-#![allow(clippy::inline_always, reason = "keys are constants, which are copied without a function call")]
+#![expect(clippy::inline_always, reason = "keys are constants, which are copied without a function call")]
 
 use std::net::SocketAddr;
 

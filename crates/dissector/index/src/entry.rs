@@ -10,7 +10,7 @@ use kafkascope_traffic::stream::{ConnectionId, Tls};
 
 /// Properties of a message that are available without reading it again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Entry {
     /// Message number, from 1.
     pub index: u64,

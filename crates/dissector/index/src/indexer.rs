@@ -476,7 +476,7 @@ impl<'p> MessageSink<'p> for Writer<'_, 'p> {
             key: message.layout.body.and_then(|plan| plan.api_key).map(ApiKey),
             request: message.request.map(|exchange| exchange.request),
             wait: message.request.and_then(|exchange| exchange.wait),
-            timing: message.request.map(|exchange| exchange.timing).unwrap_or_default(),
+            timing: message.request.map_or_default(|exchange| exchange.timing),
             is_out_of_order: message.request.is_some_and(|exchange| exchange.is_out_of_order),
             expected_correlation: message.expected_correlation,
             unanswered: None,

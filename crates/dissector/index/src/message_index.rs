@@ -103,7 +103,7 @@ pub(super) struct PacketComments {
 
 /// Progress and totals of indexing.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[allow(clippy::struct_excessive_bools, reason = "each is a fact of its own about the input")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own about the input")]
 pub struct Status {
     /// The captures are open. Opening waits for their first bytes.
     pub opened: bool,

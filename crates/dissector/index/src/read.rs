@@ -227,7 +227,7 @@ impl<'p> IndexedMessage<'p> {
     }
 
     fn modified(&self, chunks: &[Chunk]) -> IndexError {
-        let place = chunks.first().map(|chunk| chunk.place).unwrap_or_default();
+        let place = chunks.first().map_or_default(|chunk| chunk.place);
         IndexError::Modified { name: name_of(&self.sources, place), offset: place.offset }
     }
 }

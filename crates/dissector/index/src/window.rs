@@ -65,5 +65,5 @@ pub(super) fn read_at(sources: &[Source], place: Location, buffer: &mut [u8]) ->
 }
 
 pub(super) fn name_of(sources: &[Source], place: Location) -> String {
-    sources.get(usize::from(place.source)).map(|source| source.name().to_owned()).unwrap_or_default()
+    sources.get(usize::from(place.source)).map_or_default(|source| source.name().to_owned())
 }

@@ -135,7 +135,7 @@ fn length(message: &DecodedMessage<'_>, node: u32) -> usize {
 
 /// The bytes of a node, even if they are secret.
 fn bytes<'m>(message: &'m DecodedMessage<'_>, node: u32) -> &'m [u8] {
-    message.span(node).map(|span| message.tree.bytes(&message.frame, span)).unwrap_or_default()
+    message.span(node).map_or_default(|span| message.tree.bytes(&message.frame, span))
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -173,7 +173,7 @@ impl DecodedMessage<'_> {
     pub fn buffer(&self, number: u32) -> &[u8] {
         match number.checked_sub(1) {
             None => &self.frame,
-            Some(index) => self.tree.buffers().get(index as usize).map(Vec::as_slice).unwrap_or_default(),
+            Some(index) => self.tree.buffers().get(index as usize).map_or_default(Vec::as_slice),
         }
     }
 
@@ -187,7 +187,7 @@ impl DecodedMessage<'_> {
         if self.contains_secret(node) {
             return &[];
         }
-        self.span(node).map(|span| self.tree.bytes(&self.frame, span)).unwrap_or_default()
+        self.span(node).map_or_default(|span| self.tree.bytes(&self.frame, span))
     }
 
     /// The innermost node that contains a byte.

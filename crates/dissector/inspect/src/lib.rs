@@ -3,7 +3,7 @@
 //! The terminal UI draws and searches them, and the commands print, compare or copy them.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
-#![allow(missing_docs, reason = "it has no users outside of the workspace")]
+#![expect(missing_docs, reason = "it has no users outside of the workspace")]
 
 pub mod alignment;
 pub mod bits;

@@ -154,7 +154,7 @@ const DECODED: &str = "_decoded";
 /// path of the field with the fault.
 pub fn path(message: &DecodedMessage<'_>, node: u32) -> String {
     if let Some(NodeKind::Fault(fault)) = message.kind(node) {
-        return message.tree.fault_at(fault).map(|fault| fault.path.clone()).unwrap_or_default();
+        return message.tree.fault_at(fault).map_or_default(|fault| fault.path.clone());
     }
     let (segments, _) = segments(message, node);
     let is_in_body = segments.len() > 1 && segments.first() == Some(&Segment::Key("body".to_owned()));

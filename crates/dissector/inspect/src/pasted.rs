@@ -239,7 +239,7 @@ impl<'a, 'p> Finder<'a, 'p> {
         let has_messages = log.as_ref().is_ok_and(PastedLog::has_messages);
         let may_be_value = origin.is_certain || *hint == Hint::None && !has_messages && errors.is_empty();
         if may_be_value && let Some(text) = original {
-            let notation = log.as_ref().ok().map(|log| log.parts.as_slice()).unwrap_or_default();
+            let notation = log.as_ref().ok().map_or_default(|log| log.parts.as_slice());
             match origin.read_text(&text, notation, self.decoding) {
                 TextReading::Itself => {
                     self.log

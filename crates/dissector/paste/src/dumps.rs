@@ -144,7 +144,7 @@ impl Collector<'_> {
     fn losses(&self, total: u64, gaps: u64, remedy: Option<&str>) -> Vec<String> {
         let truncated = self.messages.iter().filter(|message| message.envelope.missing > 0).count() as u64;
         let skipped = if self.messages.is_empty() { 0 } else { total.saturating_sub(self.used) };
-        let remedy = remedy.map(|remedy| format!(": {remedy}")).unwrap_or_default();
+        let remedy = remedy.map_or_default(|remedy| format!(": {remedy}"));
         let notes = [
             (gaps > 0).then(|| format!("{} in the data{remedy}", plural(gaps, "gap(s)"))),
             (truncated > 0).then(|| plural(truncated, "truncated message(s)")),

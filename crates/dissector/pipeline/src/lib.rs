@@ -6,7 +6,7 @@
 //! is in flight, and a large result waits for its turn before it grows further. [`pool`] explains why no wait lasts forever.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
-#![allow(missing_docs, reason = "it has no users outside of the workspace")]
+#![expect(missing_docs, reason = "it has no users outside of the workspace")]
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
 
 mod batch;

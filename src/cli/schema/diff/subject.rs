@@ -162,7 +162,7 @@ fn known_label(catalog: &Catalog, name: &str) -> String {
 
 /// The released message that a file describes.
 fn released(catalog: &Catalog, file: &Subject) -> anyhow::Result<Subject> {
-    let name = file.messages.first().map(|message| message.schema.name.to_string()).unwrap_or_default();
+    let name = file.messages.first().map_or_default(|message| message.schema.name.to_string());
     named(catalog, &name, file.version, &name)
         .with_context(|| format!("cannot compare {} with a released message", file.word))
 }

@@ -61,7 +61,7 @@ fn message(change: &MessageChange, is_pair: bool) -> Entry {
 fn field(FieldChange { path, change }: &FieldChange, is_pair: bool) -> Entry {
     let whole = |ty: &TypeName, versions: &VersionRange, tag: &Option<u32>| {
         let versions = if is_pair { String::new() } else { format!(", versions {versions}") };
-        format!("{ty}{versions}{}", tag.map(|tag| format!(", tag {tag}")).unwrap_or_default())
+        format!("{ty}{versions}{}", tag.map_or_default(|tag| format!(", tag {tag}")))
     };
     let text = match change {
         Change::Added(ty, versions, tag) => return ('+', path.clone(), whole(ty, versions, tag)),

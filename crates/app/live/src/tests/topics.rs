@@ -111,7 +111,7 @@ fn many_names_leave_a_small_ring_its_packets() {
         let path = folder.path().join(name);
         let file = fs::read(&path).unwrap();
         assert_eq!(packets(&file).len(), 4);
-        assert!(saved(&path) == topics(0..MAX_TOPICS));
+        assert_eq!(saved(&path), topics(0..MAX_TOPICS));
         let header_length = u32::from_le_bytes(file[4..8].try_into().unwrap());
         assert!(header_length < 1 << 20, "libpcap refuses a header of {header_length} bytes");
         let last_name = format!("topic-{}", MAX_TOPICS - 1);

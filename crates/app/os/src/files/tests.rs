@@ -1,5 +1,3 @@
-#![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "a test fails by panicking")]
-
 #[cfg(unix)]
 use std::thread;
 
@@ -134,7 +132,7 @@ fn removes_temporary_files_of_a_process_that_ends() {
     let ours = temporary().iter().filter(|temporary| temporary.starts_with(folder.path())).count();
     assert_eq!(ours, 1);
     drop(output);
-    assert!(names(folder.path()).is_empty());
+    assert_eq!(names(folder.path()), [""; 0]);
 }
 
 #[test]

@@ -71,7 +71,7 @@ impl Application {
     /// The files that a framework may prefer to the given one, if there is no command.
     pub fn around(given: Option<&SettingsFile>) -> Self {
         let find = |_| Self::find(given, &Launch::default(), &Placeholders::new(&[], &[], false));
-        given.filter(|file| !file.has_own_keys()).map(find).unwrap_or_default()
+        given.filter(|file| !file.has_own_keys()).map_or_default(find)
     }
 
     /// The files of the given one's profiles, for connecting with its settings ourselves.

@@ -174,7 +174,7 @@ impl<'a> Loader<'a> {
                 let has_hash = |der: &CertificateDer<'_>| {
                     split_settings(der).is_some_and(|(certificate, _)| certificate.subject_hash() == hash)
                 };
-                certificates.extend(store.map(trusted).unwrap_or_default().into_iter().filter(has_hash));
+                certificates.extend(store.map_or_default(trusted).into_iter().filter(has_hash));
                 self.config.files.push(path);
             }
         }

@@ -35,7 +35,7 @@ pub(crate) enum Meaning {
 
 impl Place {
     pub(crate) fn value(self, words: &[OsString]) -> &OsStr {
-        let word = words.get(self.word).map(OsString::as_os_str).unwrap_or_default();
+        let word = words.get(self.word).map_or_default(OsString::as_os_str);
         word.to_str().and_then(|text| text.get(self.start..)).map_or(word, OsStr::new)
     }
 

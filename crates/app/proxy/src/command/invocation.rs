@@ -76,7 +76,7 @@ impl Invocation {
         let options = |name| inside(name, self.variable(name));
         let system = [EARLY_OPTIONS.map(options).concat(), system, options(LATE_OPTIONS)].concat();
         let json = self.environment.iter().chain(&system).chain(&own).rfind(|(name, _)| nested::is_json(name));
-        let json = json.map(|(name, text)| inside(name, Some(text))).unwrap_or_default();
+        let json = json.map_or_default(|(name, text)| inside(name, Some(text)));
         [system, json, own].map(key::join_lists).concat()
     }
 

@@ -30,9 +30,9 @@ pub(crate) fn edited(name: &str, text: &str, new: &dyn Fn(&str, &str) -> Option<
             Some(quote @ ('"' | '\'')) => format!("{quote}{value}{quote}"),
             _ => value,
         };
-        let start = written.as_ptr().addr() - text.as_ptr().addr();
-        edited.extend([text.get(done..start)?, &value]);
-        done = start + written.len();
+        let place = text.substr_range(written)?;
+        edited.extend([text.get(done..place.start)?, &value]);
+        done = place.end;
     }
     (done > 0).then_some(edited + text.get(done..)?)
 }

@@ -159,7 +159,7 @@ impl Queue {
         }
         state.dropped += 1;
         let State { batches, gaps, .. } = &mut *state;
-        let entries = batches.back_mut().map(|batch| batch.entries.as_mut_slice()).unwrap_or_default();
+        let entries = batches.back_mut().map_or_default(|batch| batch.entries.as_mut_slice());
         match gaps.get(&(connection, side == Side::Request)).and_then(|index| entries.get_mut(*index)) {
             Some(Entry { event: Event::Gap { length, .. }, .. }) => *length = MAX_GAP.min(*length + bytes.len() as u64),
             _ => self.push(state, connection, Event::Gap { side, length: bytes.len() as u64 }, &[]),

@@ -219,7 +219,7 @@ impl<'a> Facts<'a> {
 
     /// The partitions that a client was the last to read, unless it has handed them on or their topic is gone.
     pub(super) fn last_held_by(&self, client: Instance) -> &[&'a Progress<'a>] {
-        self.last_held.get(&client).map(Vec::as_slice).unwrap_or_default()
+        self.last_held.get(&client).map_or_default(Vec::as_slice)
     }
 
     pub(super) fn hosts_with_id_of(&self, client: Instance) -> u64 {
@@ -233,7 +233,7 @@ impl<'a> Facts<'a> {
 
     /// The events of one client, host, group or topic. Those of [`Subject::ALL`] are the clusters'.
     pub(super) fn events_of(&self, subject: Subject) -> &[&'a StoryEvent] {
-        self.events_by_subject.get(&subject).map(Vec::as_slice).unwrap_or_default()
+        self.events_by_subject.get(&subject).map_or_default(Vec::as_slice)
     }
 
     /// Starts the section about a subject.

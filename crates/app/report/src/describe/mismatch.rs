@@ -46,7 +46,7 @@ pub(super) fn explain(selection: Selection<'_>) -> String {
         return "Nothing matches all of these options together".to_owned();
     };
     let lacks = format!("Nothing matches: {} has no {}", selection.models.coverage.filtering.extent(), kind.name());
-    let caveat = caveat(selection, kind).map(|text| format!(" ({text})")).unwrap_or_default();
+    let caveat = caveat(selection, kind).map_or_default(|text| format!(" ({text})"));
     let list = if known.is_empty() {
         String::new()
     } else {

@@ -82,7 +82,7 @@ pub(super) fn changes(facts: &Facts<'_>) -> Vec<String> {
     let earlier = changes.len().saturating_sub(MAX_CHANGES);
     let mut lines = Vec::new();
     for event in changes.iter().skip(earlier) {
-        let who = event.actor(names).map(|actor| actor + " ").unwrap_or_default();
+        let who = event.actor(names).map_or_default(|actor| actor + " ");
         let what = truncate(&event.summary(names), MAX_CHANGE_WIDTH);
         lines.push(format!("At {} ({}), {who}{what}", facts.clock.at(event.time), event.evidence));
     }
@@ -101,7 +101,7 @@ fn is_purge(facts: &Facts<'_>, event: &StoryEvent) -> bool {
 /// The headline of a finding, with its evidence if the user has asked for details.
 pub(super) fn summary(facts: &Facts<'_>, finding: &Finding) -> String {
     let text = if facts.has_focus() || facts.is_complete() { finding.statement() } else { finding.brief() };
-    let cause = finding.caused_by.map(|cause| format!("probably as a result of {cause}: ")).unwrap_or_default();
+    let cause = finding.caused_by.map_or_default(|cause| format!("probably as a result of {cause}: "));
     format!("{cause}{text} [{}]", finding.info.name)
 }
 

@@ -56,7 +56,7 @@ impl Sent {
             _ => counted(count, what),
         };
         let dropped = counted(self.dropped, "of them lost because of reused sequence numbers");
-        let dropped = dropped.map(|dropped| format!(" ({dropped})")).unwrap_or_default();
+        let dropped = dropped.map_or_default(|dropped| format!(" ({dropped})"));
         joined([
             Some(format!("{} acknowledged{dropped}", number(self.fates.get(Fate::Acknowledged)))),
             counted(self.fates.get(Fate::Refused), "refused"),
@@ -73,7 +73,7 @@ impl Sent {
 
 /// What a group or a client has read from some partitions.
 #[derive(Debug, Default)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(super) struct Read {
     /// The number of different records. `None` if no fetch is known.
     pub fetched: Option<u64>,

@@ -167,7 +167,7 @@ mod tests {
 
     #[test]
     fn several_candidates_match_nothing() {
-        assert!(pairs("a:x", "b:x c:x").is_empty());
+        assert_eq!(pairs("a:x", "b:x c:x"), [""; 0]);
         assert_eq!(pairs("a:x b:y", "a:x c:z"), ["Id a a"]);
     }
 

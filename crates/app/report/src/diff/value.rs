@@ -211,7 +211,7 @@ impl Value {
             Self::Median { ref values, events } if events >= MIN_EVENTS => {
                 // Slow responses come in runs, so any number of them only narrows it to the quartiles.
                 let error = (DEVIATIONS / 2.0 / (events as f64).sqrt()).max(0.25);
-                #[allow(clippy::cast_sign_loss, reason = "a rank below the first stands for the first")]
+                #[expect(clippy::cast_sign_loss, reason = "a rank below the first stands for the first")]
                 let [low, high] = [0.5 - error, 0.5 + error].map(|share| (share * events as f64).ceil() as u64);
                 number(values_at_ranks(values.clone(), [low, rank(events, 50), high]), Some(events))
             }

@@ -52,7 +52,7 @@ pub(super) fn sarif(results: &Results<'_, '_>, source: &Path) -> String {
     let results: Vec<Value> = findings
         .iter()
         .map(|finding| {
-            let kind = finding.kind.map(|kind| format!(" {kind}")).unwrap_or_default();
+            let kind = finding.kind.map_or_default(|kind| format!(" {kind}"));
             let text = format!("{} {}", finding.statement(), finding.remedy());
             json!({
                 "ruleId": finding.info.name,
@@ -115,7 +115,7 @@ pub(super) fn junit(results: &Results<'_, '_>) -> String {
 }
 
 fn details(finding: &Finding) -> String {
-    let cause = finding.caused_by.map(|cause| format!("; probably caused by {cause}")).unwrap_or_default();
+    let cause = finding.caused_by.map_or_default(|cause| format!("; probably caused by {cause}"));
     format!("{} ({}; filter: {}{cause})", finding.statement(), cited(finding), finding.filter)
 }
 

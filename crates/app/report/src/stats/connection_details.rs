@@ -66,7 +66,7 @@ pub fn connection_table<'p>(analysis: &Analysis<'p>, decoding: DecodeOptions<'p>
     let keys = all.iter().map(|connection| ConnectionKey {
         number: connection.number,
         has_messages: connections::has_messages(source, connection),
-        packets: connection.transport.as_deref().map(packets).unwrap_or_default(),
+        packets: connection.transport.as_deref().map_or_default(packets),
     });
     ConnectionTable { table: connections::table(source, &all), keys: keys.collect() }
 }

@@ -76,5 +76,5 @@ pub fn similar_findings(name: &str, known: &[&str]) -> String {
     };
     let candidates = name.split(['-', '_', ' ']).map(names_with);
     let rarest = candidates.filter(|names| (1..=MAX_NAMES).contains(&names.len())).min_by_key(Vec::len);
-    rarest.map(|names| format!("; did you mean {}?", names.join(", "))).unwrap_or_default()
+    rarest.map_or_default(|names| format!("; did you mean {}?", names.join(", ")))
 }

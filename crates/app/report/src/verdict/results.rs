@@ -225,7 +225,7 @@ impl<'c, 'p> Results<'c, 'p> {
         };
         let subjects = introduced(" of ", &self.subjects());
         let messages = amount(examined.messages, "message");
-        let verdict = self.verdict().map(|verdict| format!("; {verdict}")).unwrap_or_default();
+        let verdict = self.verdict().map_or_default(|verdict| format!("; {verdict}"));
         // The rules examine the other messages as well.
         let verb = if self.analysis.filtering().within_range { "The filter selects" } else { "Examined" };
         let text = format!("{verb} {messages}{subjects} in {}{verdict}", units::duration(last.since(first)));

@@ -224,7 +224,7 @@ impl Theme {
     }
 
     /// Column names, titles and keys.
-    #[allow(clippy::unused_self, reason = "used like all other styles")]
+    #[expect(clippy::unused_self, reason = "used like all other styles")]
     pub(crate) fn heading(self) -> Style {
         Style::new().add_modifier(Modifier::BOLD)
     }

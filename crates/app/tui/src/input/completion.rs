@@ -98,7 +98,7 @@ fn values(field: &str, catalog: &Catalog, seen: &SeenValues) -> BTreeSet<String>
     match info.ty {
         FieldType::Api => catalog.apis().iter().map(|api| api.name.clone()).collect(),
         FieldType::Code(name) => {
-            let codes = catalog.enumerations().by_name(name).map(|found| found.codes.as_slice()).unwrap_or_default();
+            let codes = catalog.enumerations().by_name(name).map_or_default(|found| found.codes.as_slice());
             codes.iter().map(|code| code.name.clone()).collect()
         }
         FieldType::Side => ["request", "response"].map(str::to_owned).into(),

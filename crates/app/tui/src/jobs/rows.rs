@@ -88,10 +88,7 @@ pub(crate) fn decode(
     for number in numbers.into_iter().take_while(|_| !context.is_cancelled()) {
         rows.push(match index.message(number, &mut buffer) {
             Ok(message) => ListedRow {
-                fields: fields
-                    .as_mut()
-                    .map(|(columns, reader)| texts(&message, columns, reader, index))
-                    .unwrap_or_default(),
+                fields: fields.as_mut().map_or_default(|(columns, reader)| texts(&message, columns, reader, index)),
                 ..builder.row(&message, index)
             },
             Err(error) => {

@@ -73,7 +73,7 @@ impl SaveFormat {
 
 /// The name of a value on the command line.
 pub(crate) fn name_of(value: &impl ValueEnum) -> String {
-    value.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
+    value.to_possible_value().map_or_default(|value| value.get_name().to_owned())
 }
 
 /// The help for a value on the command line.

@@ -174,7 +174,7 @@ impl<'i, 'p> Reader<'i, 'p> {
             known.or_insert(lane);
             let known = brokers.entry(message.map(|message| message.broker));
             let broker = known.index();
-            known.or_insert_with(|| message.as_ref().map(broker_lane).unwrap_or_default());
+            known.or_insert_with(|| message.as_ref().map_or_default(broker_lane));
             ladder.arrows.push(Arrow {
                 row,
                 time: first.map_or(0, |first| entry.time.since(first)),

@@ -30,11 +30,11 @@ pub(crate) fn describe_meaning(catalog: &Catalog, message: &DecodedMessage<'_>, 
     info.push(("about", about));
     let enumeration = kind.member().and_then(Member::enumeration).and_then(|id| catalog.enumerations().get(id));
     if let (Some(enumeration), Some(code)) = (enumeration, code_of(kind, message.bytes(node))) {
-        info.push(("code", enumeration.code(code).map(describe_code).unwrap_or_default()));
+        info.push(("code", enumeration.code(code).map_or_default(describe_code)));
         info.push(("others", other_codes(enumeration, code)));
     }
     let field = kind.member().and_then(Member::field).or(array_field);
-    info.push(("schema", field.map(|field| schema(catalog, field)).unwrap_or_default()));
+    info.push(("schema", field.map_or_default(|field| schema(catalog, field))));
     info.retain(|(_, text)| !text.is_empty());
     info
 }
@@ -77,7 +77,7 @@ fn location(message: &DecodedMessage<'_>, node: u32) -> String {
             if is_compressed { format!("decompressed from {}: ", message.name(parent)) } else { String::new() };
         return source + &location(message, parent);
     }
-    message.origin.as_ref().map(|origin| captured_at(origin, span)).unwrap_or_default()
+    message.origin.as_ref().map_or_default(|origin| captured_at(origin, span))
 }
 
 /// The packets that have a range of the frame, and its offsets in the stream and the file.
@@ -89,7 +89,7 @@ pub(crate) fn captured_at(origin: &Origin, span: Span) -> String {
         (first, last) => format!("packets {first} to {last}"),
     };
     let interface = origin.names.interface(first.place.interface);
-    let interface = interface.map(|interface| format!(" on {}", interface_label(&interface))).unwrap_or_default();
+    let interface = interface.map_or_default(|interface| format!(" on {}", interface_label(&interface)));
     let stream = origin.stream_offset + u64::from(span.start);
     let file = in_file(origin.file_offset(span.start), origin.is_capture_compressed);
     format!("{packets}{interface}, stream offset {stream}{file}")
@@ -98,7 +98,7 @@ pub(crate) fn captured_at(origin: &Origin, span: Span) -> String {
 /// The end of a location: the offset in the capture file, if there is one.
 pub(crate) fn in_file(offset: Option<u64>, is_compressed: bool) -> String {
     let remark = if is_compressed { " after decompression" } else { "" };
-    offset.map(|offset| format!(", file offset {offset}{remark}")).unwrap_or_default()
+    offset.map_or_default(|offset| format!(", file offset {offset}{remark}"))
 }
 
 /// How the parts of a structure are encoded.

@@ -119,7 +119,7 @@ fn head(
     theme: Theme,
 ) -> [(String, Style); 5] {
     let is_fault = message.is_fault(node);
-    let span = message.place(node).map(|span| place_text(message, span, offsets)).unwrap_or_default();
+    let span = message.place(node).map_or_default(|span| place_text(message, span, offsets));
     let ty = if line.ty.is_empty() { String::new() } else { format!(" {}", line.ty) };
     let equals = match line.value.as_str() {
         "" => "",

@@ -164,7 +164,7 @@ impl Help {
             Subject::FilterFields => page.filter_fields(&self.query),
             Subject::Pane { .. } if !self.query.is_empty() => page.keys(&self.query),
             Subject::Pane { name, about, actions } => {
-                let proxy = proxy.map(|proxy| page.proxy(proxy)).unwrap_or_default();
+                let proxy = proxy.map_or_default(|proxy| page.proxy(proxy));
                 [proxy, page.first_screen(name, about, actions), page.tasks(), page.keys("")].concat()
             }
         };

@@ -417,7 +417,7 @@ fn with_sort_key<'r>(row: &'r Row, response: Option<u64>, options: &ListOptions<
             if let Some(delay) = delay {
                 units::latency(&mut text, delay);
             }
-            row.to_mut().pace = delay.map(Pace::of).unwrap_or_default();
+            row.to_mut().pace = delay.map_or_default(Pace::of);
             row.to_mut().replace(Cell::Latency, &text);
         }
         Some(SortBy::Size) if response.is_some() => {

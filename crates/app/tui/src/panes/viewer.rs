@@ -85,7 +85,7 @@ impl<'p> Viewer<'p> {
         let (content, span) = (message.content(node)?, message.span(node)?);
         let decoded = message.describer().decoded(node as usize).and_then(|decoded| decoded.value);
         let decoded = decoded.map(|(DecodedValue::Text(text) | DecodedValue::Json(text))| text);
-        let parent = message.parent(node).map(|parent| message.name(parent)).unwrap_or_default();
+        let parent = message.parent(node).map_or_default(|parent| message.name(parent));
         let name = format!("{} {parent} {}", message.reference(), message.name(node));
         let shown = content.get(..MAX_CONTENT).unwrap_or(content);
         // The end may be in the middle of a character.
@@ -245,7 +245,7 @@ impl<'p> Viewer<'p> {
         draw_title(&names, title, buffer, theme, true);
         self.headers.draw(headers, buffer, theme);
         self.scroll.bar(self.lines.len() as u64, lines.height.into()).draw(lines, buffer, theme);
-        let selected = self.highlighted.map(|(_, range)| range).unwrap_or_default();
+        let selected = self.highlighted.map_or_default(|(_, range)| range);
         if self.text.is_none() {
             return self.draw_bytes(
                 (self.scroll.top as usize, per_row),

@@ -52,7 +52,7 @@ impl Pasted<'_> {
             let is_warning = entry.item.is_guessed();
             urgent.extend(entry.item.remarks.iter().map(|remark| Note { is_warning, ..Note::plain(remark) }));
         }
-        let others = self.notes.iter().chain(entry.map(|entry| entry.notes.as_slice()).unwrap_or_default());
+        let others = self.notes.iter().chain(entry.map_or_default(|entry| entry.notes.as_slice()));
         urgent.into_iter().map(Cow::Owned).chain(others.map(Cow::Borrowed))
     }
 

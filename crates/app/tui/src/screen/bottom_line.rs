@@ -30,7 +30,7 @@ impl Screen<'_> {
         match (self.mode, self.notice) {
             _ if let Some(wait) = self.wait_text() => {
                 let cancel = self.context.first_key(Action::Cancel);
-                let cancel = cancel.map(|key| format!("; {key} cancels")).unwrap_or_default();
+                let cancel = cancel.map_or_default(|key| format!("; {key} cancels"));
                 pen.put(&format!("{wait}{cancel}"), theme.heading());
             }
             (Mode::Prompt(prompt) | Mode::FileName(prompt, _), _) => {

@@ -56,7 +56,7 @@ impl Screen<'_> {
         } else if let Some(matches) = self.list.search().match_count(self.list.messages()) {
             status = format!("{status}  {matches}");
         }
-        let mut right = self.list.selected().map(|number| format!("{number}/{} ", pasted.len())).unwrap_or_default();
+        let mut right = self.list.selected().map_or_default(|number| format!("{number}/{} ", pasted.len()));
         if self.context.pasted.is_above {
             let back = if self.escape_closes_paste() { Action::Escape } else { Action::Quit };
             let place = if self.context.pasted.covers_live { " to the live capture" } else { "" };

@@ -57,7 +57,7 @@ impl Table {
 
     fn widths(&self, section: usize) -> Vec<(usize, usize)> {
         let sorted = self.sort.filter(|(sorted, _)| *sorted == section).map(|(_, column)| column);
-        self.sheet.sections.get(section).map(|it| fit::columns(&it.columns, self.room(), sorted)).unwrap_or_default()
+        self.sheet.sections.get(section).map_or_default(|it| fit::columns(&it.columns, self.room(), sorted))
     }
 
     fn is_sorted(&self, index: u64) -> bool {

@@ -247,7 +247,7 @@ impl Snapshot {
         found.map_or(Outcome::NotFound, |(rank, is_plain)| Outcome::Found(rank, is_plain))
     }
 
-    #[allow(clippy::cast_precision_loss, reason = "cells have their numbers in this form")]
+    #[expect(clippy::cast_precision_loss, reason = "cells have their numbers in this form")]
     fn seek(&self, column: usize, number: i64, reader: Reader<'_, '_>) -> Option<(u64, bool)> {
         let mut next = None::<(f64, u64)>;
         let exact = self.find(0..self.len, reader, |rank, row| {

@@ -252,7 +252,7 @@ impl Row {
 }
 
 impl Cell {
-    #[allow(clippy::cast_precision_loss, reason = "it only decides the order")]
+    #[expect(clippy::cast_precision_loss, reason = "it only decides the order")]
     pub(crate) fn number(text: impl Into<String>, order: i64) -> Self {
         Self { text: text.into(), order: Some(order as f64), ..Self::default() }
     }

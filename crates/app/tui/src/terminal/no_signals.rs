@@ -13,7 +13,7 @@ pub(super) struct SignalHandler(Sink);
 
 pub(super) fn prepare() {}
 
-#[allow(clippy::unused_self, clippy::unnecessary_wraps, reason = "has the same interface as with signals")]
+#[expect(clippy::unused_self, clippy::unnecessary_wraps, reason = "has the same interface as with signals")]
 impl SignalHandler {
     pub(super) fn start(send: Sink) -> io::Result<Self> {
         Ok(Self(send))

@@ -476,7 +476,7 @@ impl<'l> Session<'l> {
                 let is_partial = self.ui.exit.as_ref().is_none_or(|exit| exit.has_partial_save);
                 assert!(is_partial || promise.lost_before == 0, "the last save seems to be complete");
             }
-            for message in promise.sent.map(|sent| self.complete_messages(sent)).unwrap_or_default() {
+            for message in promise.sent.map_or_default(|sent| self.complete_messages(sent)) {
                 assert!(saved.iter().any(|it| it.message == message), "a save lacks {message:?}: {promise:?}");
             }
         }

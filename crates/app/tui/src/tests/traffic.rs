@@ -100,7 +100,7 @@ fn exchanges_that_only_span_a_range_are_left_out() {
         let spans = |number| index.entry(number).unwrap().request.is_some_and(|request| elapsed(request) < 53);
         assert!((1..=index.len()).any(|number| elapsed(number) > 53 && spans(number)));
         let expected: Vec<u64> = (1..=index.len()).filter(|number| elapsed(*number) == 53).collect();
-        assert!(!expected.is_empty());
+        std::assert_matches!(expected[..], [_, ..]);
         assert_eq!(ui.app.list().messages().subset, Some(expected));
     });
 }
@@ -137,7 +137,7 @@ fn arrows_skip_empty_rows() {
         // The end is beyond the rows that are counted at once.
         ui.press("7 + + + + + + + + + + G right");
         assert_eq!(ui.notice(), "no more traffic");
-        assert!(!rows(ui).is_empty());
+        std::assert_matches!(rows(ui)[..], [_, ..]);
         let millisecond = |number| {
             let index = &*std::sync::Arc::clone(ui.app.index());
             index.entry(number).unwrap().time.since(index.status().first.unwrap()) / 1_000_000

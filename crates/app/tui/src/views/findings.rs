@@ -80,7 +80,7 @@ pub(crate) fn severity_style(severity: Severity, theme: Theme) -> Style {
 /// The name of a finding, its evidence and what to do. Its row has the headline.
 pub(super) fn details(finding: &Finding, width: usize, theme: Theme) -> (String, Vec<Line>) {
     let mut lines = Vec::new();
-    let cause = finding.caused_by.map(|cause| format!(" This probably follows from {cause}.")).unwrap_or_default();
+    let cause = finding.caused_by.map_or_default(|cause| format!(" This probably follows from {cause}."));
     let mut paragraphs = vec![(format!("{}{cause}", finding.summary), Style::new())];
     paragraphs.extend(finding.advice.iter().map(|step| (step.clone(), Style::new())));
     let background =

@@ -150,7 +150,7 @@ impl Records {
         };
         let note = counting.as_ref().and_then(Filter::note);
         let runs = Arc::default();
-        let omissions = counting.as_mut().map(Filter::count_omissions).unwrap_or_default();
+        let omissions = counting.as_mut().map_or_default(Filter::count_omissions);
         if error.is_none() {
             self.finder.start((counting, Arc::clone(&runs)));
         }

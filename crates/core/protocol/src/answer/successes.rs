@@ -153,7 +153,7 @@ impl<'p> Outline<'p> {
                 && !self.outwards(item.entry).any(|(_, entry)| entry.has_error)
                 && !breaches.iter().any(|known| (known.field, known.requirement) == (field, requirement))
             {
-                let allowed = requirement.other().map(|path| others.of(path)).unwrap_or_default();
+                let allowed = requirement.other().map_or_default(|path| others.of(path));
                 let more = (allowed.len() > MAX_SHOWN).then(|| "…".to_owned());
                 let allowed = allowed.iter().take(MAX_SHOWN).map(|it| it.1.shown()).chain(more).collect();
                 let (value, evidence) = (value.shown(), self.evidence(item));

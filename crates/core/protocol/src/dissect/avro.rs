@@ -1,6 +1,6 @@
 //! Avro's binary encoding: values in the order of the schema, without keys. See
 //! <https://avro.apache.org/docs/1.12.0/specification/#binary-encoding>.
-#![allow(clippy::inline_always, reason = "a call would take as long as decoding a value")]
+#![expect(clippy::inline_always, reason = "a call would take as long as decoding a value")]
 
 use super::primitive::primitive;
 use super::walk::{Halt, Walker};

@@ -80,7 +80,7 @@ pub fn dissect_value<'p, V: Visitor<'p> + ?Sized>(topic: &[u8], part: RecordPart
     let at = Span { buffer: 0, start: 0, len: bytes.len() as u32 };
     walker.visitor.enter(Scope::Message, 0);
     if let Some(options) = walker.visitor.options() {
-        let fields = options.catalog.plan("RecordBatch", 2).map(Plan::fields).unwrap_or_default();
+        let fields = options.catalog.plan("RecordBatch", 2).map_or_default(Plan::fields);
         let is_part = |field: &&Field| field.is_record_part() && field.key() == part.name();
         if let Some(field) = fields.iter().find(is_part) {
             walker.enter_topic(Some(topic), options);

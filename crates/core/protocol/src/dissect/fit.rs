@@ -52,7 +52,7 @@ fn unknown_layout<'p>(side: Side, has_size: bool, truncated: u32) -> MessageLayo
     MessageLayout { has_size, truncated, ..MessageLayout::unknown(side) }
 }
 
-#[allow(clippy::inline_always, reason = "layouts are large, and would be copied several times")]
+#[expect(clippy::inline_always, reason = "layouts are large, and would be copied several times")]
 #[inline(always)]
 fn fit<'p>(
     catalog: &'p Catalog,

@@ -22,7 +22,6 @@ pub(super) fn integer(ty: Type, input: Bytes<'_>) -> Option<(Bytes<'_>, i64)> {
 }
 
 /// Reads a primitive value. Structs and arrays read as a null struct.
-#[allow(clippy::inline_always, reason = "its result goes through memory otherwise, which costs a third of a walk")]
 #[inline(always)]
 pub fn primitive(ty: Type, input: Bytes<'_>) -> Parsed<'_, Value<'_>> {
     fn map<'b, T>(parsed: Parsed<'b, T>, value: impl Fn(T) -> Value<'b>) -> Parsed<'b, Value<'b>> {

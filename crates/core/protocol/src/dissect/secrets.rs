@@ -116,7 +116,7 @@ fn is_marked_sensitive(plan: &Plan, structure: &Struct, input: Bytes<'_>) -> boo
 
 /// Checks whether lengths may be wrong, so that a name could include the password after it, and whether a batch has
 /// a secret.
-#[allow(clippy::struct_excessive_bools, reason = "independent findings")]
+#[expect(clippy::struct_excessive_bools, reason = "independent findings")]
 struct Probe<'p> {
     options: Option<DecodeOptions<'p>>,
     is_out_of_step: bool,
@@ -213,7 +213,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     }
 
     /// Reports a value, or only its length if it is secret.
-    #[allow(clippy::inline_always, reason = "the type of the value is often known where this is called")]
+    #[expect(clippy::inline_always, reason = "the type of the value is often known where this is called")]
     #[inline(always)]
     pub(super) fn emit(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
         if self.secret_policy == SecretPolicy::ShowAll {

@@ -107,7 +107,7 @@ pub(super) fn after_tagged_fields(input: &[u8]) -> Option<&[u8]> {
 }
 
 /// Reads a length or count. A permitted null counts as 0.
-#[allow(clippy::inline_always, reason = "a call would take longer than the common case")]
+#[expect(clippy::inline_always, reason = "a call would take longer than the common case")]
 #[inline(always)]
 fn read_count(input: &[u8], length: LengthType, nullable: Nullable) -> Option<(&[u8], u32)> {
     if let (LengthType::Compact, [plus_one @ 1..0x80, rest @ ..]) = (length, input) {

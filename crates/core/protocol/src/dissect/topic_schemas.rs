@@ -67,7 +67,7 @@ fn subject(topic: &str, part: RecordPart) -> ArrayString<255> {
 impl<'p> TopicSchemas<'p> {
     /// Also returns the formats of the topic. `None` if nothing in it can have a schema.
     pub(super) fn new(decoders: Option<&'p Decoders>, topic: &[u8]) -> (Formats, Option<Self>) {
-        let (formats, given) = decoders.map(|decoders| decoders.for_topic(topic)).unwrap_or_default();
+        let (formats, given) = decoders.map_or_default(|decoders| decoders.for_topic(topic));
         let has_format =
             [formats.key, formats.value].into_iter().flatten().any(|it| it == Format::Json || it.is_scalar());
         let layouts = [RecordPart::Key, RecordPart::Value].map(|part| Candidates::of(topic, part));

@@ -359,7 +359,7 @@ impl TopicNames {
 
     /// The ids of a list. There are none if its session has names.
     pub fn ids_of_list(&self, number: u16) -> Box<[TopicId]> {
-        read(&self.shared.lists).get(usize::from(number)).map(|list| list.ids.clone()).unwrap_or_default()
+        read(&self.shared.lists).get(usize::from(number)).map_or_default(|list| list.ids.clone())
     }
 
     /// Number of changes; two clones with the same number see the same names.

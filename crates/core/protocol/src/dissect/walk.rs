@@ -1,5 +1,5 @@
 //! The decoder: reads frames, payloads and records according to their plans.
-#![allow(clippy::inline_always, reason = "a call would take as long as decoding a value")]
+#![expect(clippy::inline_always, reason = "a call would take as long as decoding a value")]
 
 use arrayvec::ArrayVec;
 
@@ -75,7 +75,7 @@ pub(super) struct Halt;
 /// Maximum depth of nested fields and elements. Plans are limited to a lower depth.
 pub(super) const MAX_DEPTH: usize = 64;
 
-#[allow(clippy::struct_excessive_bools, reason = "independent facts about the current scope")]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about the current scope")]
 pub(super) struct Walker<'w, 'p, V: ?Sized> {
     pub(super) visitor: &'w mut V,
     /// All bytes of the current scope were captured, so counts and lengths can be checked against its size.

@@ -187,7 +187,7 @@ fn has_size_of_its_own(message: &Object, frame: &[u8]) -> bool {
 fn check_complete(message: &Object) -> Converted<()> {
     if message.contains_key("gap") {
         let cut = message.get("cutBy").and_then(Json::as_str).and_then(Cut::from_name);
-        let reason = cut.map(|cut| format!(", because {}", cut.cause())).unwrap_or_default();
+        let reason = cut.map_or_default(|cut| format!(", because {}", cut.cause()));
         return Err(invalid(format!("bytes of this message are missing{reason}")).inside("gap"));
     }
     if let Some((key, reason)) = OBSTACLES.iter().find(|(key, _)| message.contains_key(key)) {

@@ -20,7 +20,7 @@ pub fn is_large(number: i64) -> bool {
 
 /// Whether a large integer has the digits of a double.
 #[cold]
-#[allow(clippy::cast_precision_loss, reason = "the loss is what is tested")]
+#[expect(clippy::cast_precision_loss, reason = "the loss is what is tested")]
 pub fn has_digits_of_double(number: i64) -> bool {
     (number as f64).to_string() == number.to_string()
 }

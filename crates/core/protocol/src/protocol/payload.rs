@@ -142,7 +142,7 @@ impl Payloads {
 
     /// Candidate schemas for a field, in the order of the table.
     pub(super) fn field(&self, path: &str) -> &[PayloadSchema] {
-        self.fields.get(path).map(Vec::as_slice).unwrap_or_default()
+        self.fields.get(path).map_or_default(Vec::as_slice)
     }
 
     /// The role that the table gives to a field.
@@ -210,7 +210,7 @@ mod tests {
             field.unwrap_or_else(|| panic!("{path}")).ty
         };
         for path in payloads.fields.keys() {
-            assert!(matches!(type_of(path), Type::Bytes | Type::CompactBytes | Type::Raw), "{path}");
+            std::assert_matches!(type_of(path), Type::Bytes | Type::CompactBytes | Type::Raw, "{path}");
         }
         for (path, role) in &payloads.roles {
             let expected = match role {

@@ -20,7 +20,7 @@ use super::traits::{EnumerationId, FieldTraits, Secret};
 ///
 /// Structs, fields and array elements are stored in three flat lists and refer to each other by index.
 #[derive(Debug)]
-#[allow(clippy::struct_excessive_bools, reason = "each is an independent property of the schema")]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent property of the schema")]
 pub struct Plan {
     /// Name of the schema, such as `MetadataRequest`.
     pub name: Box<str>,
@@ -48,7 +48,7 @@ pub struct Plan {
 
 /// A struct in a [`Plan`].
 #[derive(Debug, Default)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Struct {
     /// Type name, such as `MetadataResponseTopic`.
     pub name: Box<str>,
@@ -225,7 +225,7 @@ pub struct ElementId(u32);
 
 /// The encoding of a value in one version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[allow(missing_docs, reason = "named as in Kafka's protocol guide")]
+#[expect(missing_docs, reason = "named as in Kafka's protocol guide")]
 // A separate tag is faster to match on.
 #[repr(u8)]
 pub enum Type {
@@ -305,14 +305,14 @@ impl Plan {
 
     /// Looks up a struct. The id must come from this plan.
     #[inline]
-    #[allow(clippy::indexing_slicing, reason = "ids are created together with the structs")]
+    #[expect(clippy::indexing_slicing, reason = "ids are created together with the structs")]
     pub fn structure(&self, id: StructId) -> &Struct {
         &self.structs[id.0 as usize]
     }
 
     /// Looks up an element type. The id must come from this plan.
     #[inline]
-    #[allow(clippy::indexing_slicing, reason = "ids are created together with the elements")]
+    #[expect(clippy::indexing_slicing, reason = "ids are created together with the elements")]
     pub fn element(&self, id: ElementId) -> &Element {
         &self.elements[id.0 as usize]
     }

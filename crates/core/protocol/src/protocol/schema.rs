@@ -255,7 +255,7 @@ named_enum! {
     ///   base64url, RFC 7519);
     /// - in Kerberos tokens: big-endian numbers of any length (`integer`, `unsigned`), and object identifiers (`oid`);
     /// - in Protocol Buffers: `double`, `fixed64`, `sfixed64`, `sint32`, `uint64`.
-    #[allow(missing_docs, reason = "named as in schema files")]
+    #[expect(missing_docs, reason = "named as in schema files")]
     Primitive {
         Bool = "bool",
         Int8 = "int8",

@@ -70,7 +70,6 @@ pub(crate) struct Field {
 
 /// The type of a field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[allow(missing_docs, reason = "named as in .proto files")]
 pub(crate) enum FieldType {
     Double,
     Float,

@@ -126,7 +126,7 @@ pub(super) enum Deviation {
 
 /// A place, as far as it decides what can go wrong there.
 #[derive(Debug, Clone, Copy)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(super) struct Place {
     pub(super) shape: Shape,
     pub(super) is_nullable: bool,

@@ -10,7 +10,7 @@ use crate::dissect::{Fault, Marks, MessageLayout, Span, Verdict, path_in_text};
 
 /// What is wrong with the bytes of a message.
 #[derive(Debug, Clone)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Diagnosis {
     /// The decoder's verdict. A diagnosis explains it, and never changes it.
     pub verdict: Verdict,

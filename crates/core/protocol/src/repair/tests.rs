@@ -1,5 +1,5 @@
 mod damage;
 mod examples;
-#[allow(dead_code, reason = "tests/decoding uses the rest")]
+#[expect(dead_code, reason = "tests/decoding uses the rest")]
 mod mutations;
 mod oracle;

@@ -1,5 +1,5 @@
 //! Selected fields of one message version, and the visitor that reads them.
-#![allow(clippy::inline_always, reason = "the kind of scope or value is known where the decoder calls these")]
+#![expect(clippy::inline_always, reason = "the kind of scope or value is known where the decoder calls these")]
 
 mod route;
 

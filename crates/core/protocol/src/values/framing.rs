@@ -198,7 +198,7 @@ pub fn as_text(bytes: &[u8]) -> Option<&str> {
 
 /// The key or the value of a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the names say it all")]
+#[expect(missing_docs, reason = "the names say it all")]
 pub enum RecordPart {
     Key,
     Value,

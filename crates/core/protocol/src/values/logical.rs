@@ -124,7 +124,7 @@ fn date_and_time(out: &mut Text, seconds: i64, part: Fraction) -> Option<()> {
     Some(())
 }
 
-#[allow(clippy::many_single_char_names, reason = "each is a digit")]
+#[expect(clippy::many_single_char_names, reason = "each is a digit")]
 #[inline]
 fn date(out: &mut Text, days: i64) -> Option<()> {
     /// 0001-01-01 to 9999-12-31.
@@ -134,7 +134,7 @@ fn date(out: &mut Text, days: i64) -> Option<()> {
     out.try_extend_from_slice(&[a, b, c, d, b'-', e, f, b'-', g, h]).ok()
 }
 
-#[allow(clippy::many_single_char_names, reason = "each is a digit")]
+#[expect(clippy::many_single_char_names, reason = "each is a digit")]
 #[inline]
 fn time(out: &mut Text, seconds: i64, part: Fraction) {
     let [[a, b], [c, d], [e, f]] = [seconds / 3600, seconds / 60 % 60, seconds % 60].map(two_digits);

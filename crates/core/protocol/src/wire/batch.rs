@@ -1,6 +1,6 @@
 //! Record batches (format 2), and the messages of formats 0 and 1. Names are those of Kafka's documentation.
-#![allow(missing_docs, reason = "fields are named as in Kafka's documentation")]
-#![allow(clippy::inline_always, reason = "most callers need few of the fields, and none of the errors")]
+#![expect(missing_docs, reason = "fields are named as in Kafka's documentation")]
+#![expect(clippy::inline_always, reason = "most callers need few of the fields, and none of the errors")]
 
 use std::ops::RangeInclusive;
 

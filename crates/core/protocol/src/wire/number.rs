@@ -14,7 +14,7 @@ impl<'a, const N: usize, T, F: Fn([u8; N]) -> T> Parser<Bytes<'a>> for Number<N,
     type Output = T;
     type Error = WireError;
 
-    #[allow(clippy::inline_always, reason = "it is a single instruction")]
+    #[expect(clippy::inline_always, reason = "it is a single instruction")]
     #[inline(always)]
     fn process<OM: OutputMode>(&mut self, input: Bytes<'a>) -> PResult<OM, Bytes<'a>, T, WireError> {
         match input.as_slice().split_first_chunk() {

@@ -1,9 +1,9 @@
 //! Decoder and encoder, compared with what Kafka's own classes write and read.
 #![cfg(test)]
-#![allow(clippy::cast_sign_loss, clippy::cast_possible_wrap, reason = "lengths and counts in tests are small")]
+#![expect(clippy::cast_sign_loss, clippy::cast_possible_wrap, reason = "lengths and counts in tests are small")]
 
 mod decoder;
-#[allow(dead_code, reason = "the unit tests use the rest")]
+#[expect(dead_code, reason = "the unit tests use the rest")]
 #[path = "../../src/repair/tests/mutations.rs"]
 mod mutations;
 mod payloads;

@@ -137,7 +137,7 @@ fn tells_proxies_from_clients_that_give_up() {
         let Item::Message(copy) = send(900, 2, 5, 8) else { unreachable!() };
         vec![send(5, 1, 5, 8), item(Link { is_forwarded: true, ..copy.link }), response(901, 900), response(902, 5)]
     };
-    assert!(resends(slow_proxy).is_empty());
+    std::assert_matches!(resends(slow_proxy)[..], []);
 }
 
 #[test]
@@ -145,7 +145,7 @@ fn equal_records_are_resent_only_after_a_failure() {
     let twice = |has_error| {
         move || vec![send(1, 1, -1, 7), item(Link { has_error, ..link(2, Side::Response, Some(1)) }), send(3, 1, -1, 7)]
     };
-    assert!(resends(twice(false)).is_empty());
+    std::assert_matches!(resends(twice(false))[..], []);
     assert_eq!(resends(twice(true)), [3]);
 }
 
@@ -153,8 +153,8 @@ fn equal_records_are_resent_only_after_a_failure() {
 fn another_batch_with_the_same_sequence_number_is_only_a_retry_after_a_wait() {
     let send =
         |number, checksum| send_with_checksum(number, 1, BatchIdentity { producer: 5, epoch: 0, first: 7 }, checksum);
-    assert!(resends(|| vec![send(1, 10), send(2, 11)]).is_empty());
-    assert!(resends(|| vec![send(1, 10), response(2, 1), send(900, 11)]).is_empty());
+    std::assert_matches!(resends(|| vec![send(1, 10), send(2, 11)])[..], []);
+    std::assert_matches!(resends(|| vec![send(1, 10), response(2, 1), send(900, 11)])[..], []);
     assert_eq!(resends(|| vec![send(1, 10), send(2, 10)]), [2]);
     assert_eq!(resends(|| vec![send(1, 10), send(900, 11)]), [900]);
     assert_eq!(resends(|| vec![send(1, 10), response(899, 1), send(900, 11)]), [900]);

@@ -22,7 +22,7 @@ use super::{Condition, ConditionSet, Operand, Operator, Unsearched};
 type Forms<'a> = Option<&'a [Operand<'a>]>;
 
 /// Decodes a whole message. Stops as soon as all wanted conditions are met.
-#[allow(clippy::struct_excessive_bools, reason = "independent facts about the current scope")]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about the current scope")]
 pub struct Contents<'m, 'p> {
     pub(super) evaluation: Evaluation<'m, 'p>,
     cursor: Cursor<'p>,

@@ -26,7 +26,7 @@ impl Inherited {
     pub(super) fn new(filter: &Filter, request: &Plan, catalog: &Catalog) -> Self {
         let response = request.api_key.and_then(|key| catalog.api_plan(ApiKey(key), Side::Response, request.version));
         let subjects = filter.select(|condition| condition.field.extent().is_subject());
-        let of_response = response.map(|response| in_schema(filter, response)).unwrap_or_default().without(subjects);
+        let of_response = response.map_or_default(|response| in_schema(filter, response)).without(subjects);
         let of_request = in_schema(filter, request);
         let mut in_body = of_request;
         if request.has_payloads() {

@@ -299,8 +299,7 @@ impl<'f> RowFilter<'f> {
         let mut of_row = self.own_conditions(filter, topics, row);
         let mut partition = Surroundings::default();
         if let Some(tree) = self.partitions {
-            partition =
-                tree.surroundings(row.topic().map(|topic| topics.key(topic)).unwrap_or_default(), row.partition);
+            partition = tree.surroundings(row.topic().map_or_default(|topic| topics.key(topic)), row.partition);
             let met = partition.around.union(partition.inside).intersection(self.bits.around);
             of_row = of_row | Conditions { evaluated: self.bits.around, met };
         }

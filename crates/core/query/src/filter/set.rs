@@ -1,5 +1,5 @@
 //! Sets of the conditions of a filter, and what is known about their results.
-#![allow(clippy::inline_always, reason = "each is one instruction, and runs for each value even without optimization")]
+#![expect(clippy::inline_always, reason = "each is one instruction, and runs for each value even without optimization")]
 
 use super::Condition;
 

@@ -141,7 +141,7 @@ fn unix_time(text: &str) -> Option<(i64, i64)> {
 fn with_precision(number: &str, unit: i64) -> Option<(i64, i64)> {
     let decimals = number.split_once('.').map_or(0, |(_, fraction)| fraction.len());
     let length = unit / 10_i64.checked_pow(u32::try_from(decimals).ok()?)?;
-    Some((scaled(number, unit)?, length)).filter(|_| length > 0)
+    (length > 0).then_some((scaled(number, unit)?, length))
 }
 
 #[cfg(test)]

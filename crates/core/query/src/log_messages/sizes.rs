@@ -200,7 +200,7 @@ fn is_too(words: &[Word]) -> bool {
 }
 
 /// What a line says as a whole.
-#[allow(clippy::struct_excessive_bools, reason = "independent observations")]
+#[expect(clippy::struct_excessive_bools, reason = "independent observations")]
 struct Line {
     has_complaint: bool,
     has_failure: bool,

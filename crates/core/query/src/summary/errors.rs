@@ -81,7 +81,7 @@ impl StructLabels {
 
     /// The broker's error message, or an empty text.
     pub(super) fn message(&self, frame: &[u8]) -> String {
-        self.message.map(|field| text_of(field, frame, MAX_MESSAGE, None)).unwrap_or_default()
+        self.message.map_or_default(|field| text_of(field, frame, MAX_MESSAGE, None))
     }
 
     /// Its partition or, if it has no name either, its position in its array.

@@ -1,6 +1,6 @@
 //! Runs a compiled rule on a message. A [`Collector`] decides what becomes of the values: a text, or an outline.
 
-#![allow(clippy::inline_always, reason = "these run for each struct, and do little")]
+#![expect(clippy::inline_always, reason = "these run for each struct, and do little")]
 
 use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Member, Part, Span, TopicNames, Value, Visitor};
 use kafkascope_protocol::protocol::{Catalog, Field, Plan};

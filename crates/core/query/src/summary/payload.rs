@@ -49,7 +49,7 @@ impl<'p> SummarizePayload<'p> for PayloadSummarizer<'p> {
         write_outcome(program, &self.collected, catalog, side, &mut errors, &mut text);
         // An enclosed message starts with its API and version.
         let api = plan.api_key.filter(|_| side.is_some()).and_then(|key| catalog.api(ApiKey(key)));
-        let head = api.map(|api| format!("{} v{}", api.name, plan.version)).unwrap_or_default();
+        let head = api.map_or_default(|api| format!("{} v{}", api.name, plan.version));
         let details = [errors, text].into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(", ");
         Some([head, details].into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(": "))
     }

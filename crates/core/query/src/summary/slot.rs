@@ -1,5 +1,5 @@
 //! The values of one placeholder, and how they are written.
-#![allow(clippy::inline_always, reason = "these run for each value, and do little")]
+#![expect(clippy::inline_always, reason = "these run for each value, and do little")]
 
 use std::fmt::Write;
 

@@ -185,7 +185,7 @@ impl<'p> Summarizer<'p> {
             token::write_token(&mut self.text, catalog, &message.layout, message.frame);
         }
         // Results for something else aren't "ok".
-        let side = Some(message.side()).filter(|_| !message.layout.marks.has(Marks::OTHER_SUBJECTS));
+        let side = (!message.layout.marks.has(Marks::OTHER_SUBJECTS)).then_some(message.side());
         write_outcome(program, collected, catalog, side, &mut self.errors, &mut self.text);
         if message.has_error_token() && self.errors.is_empty() {
             std::mem::swap(&mut self.errors, &mut self.text);

@@ -1,6 +1,6 @@
 //! Collects the values of a rule as text.
 
-#![allow(clippy::inline_always, reason = "these run for each struct, and do little")]
+#![expect(clippy::inline_always, reason = "these run for each struct, and do little")]
 
 use kafkascope_base::units;
 use kafkascope_protocol::protocol::{Catalog, Side};

@@ -135,7 +135,7 @@ impl Path {
             self.push_key("_decoded");
         }
         self.push_member(member);
-        self.open(start, root.map(Kind::of).unwrap_or_default());
+        self.open(start, root.map_or_default(Kind::of));
     }
 
     /// Enters a Protobuf field that has only a number.

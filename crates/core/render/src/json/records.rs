@@ -276,7 +276,7 @@ fn key_and_value(out: &mut Vec<u8>, key: Option<&[u8]>, value: Option<&[u8]>) {
 }
 
 /// Writes a member as text if its bytes are UTF-8, otherwise as base64 with `Base64` appended to the key.
-#[allow(clippy::inline_always, reason = "most keys are constants")]
+#[expect(clippy::inline_always, reason = "most keys are constants")]
 #[inline(always)]
 fn text_or_base64(out: &mut Vec<u8>, json_key: &[u8], bytes: Option<&[u8]>) {
     out.extend_from_slice(json_key);

@@ -96,7 +96,7 @@ impl<'o, const IS_READABLE: bool> JsonSink<'o, IS_READABLE> {
     }
 }
 
-#[allow(clippy::inline_always, reason = "the kind of name or value is known where these are called")]
+#[expect(clippy::inline_always, reason = "the kind of name or value is known where these are called")]
 impl<const IS_READABLE: bool> Sink for JsonSink<'_, IS_READABLE> {
     const FORMS: Forms = if IS_READABLE { Forms::Readable } else { Forms::Json };
 

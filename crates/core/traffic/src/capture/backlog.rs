@@ -124,7 +124,11 @@ mod tests {
     #[test]
     fn the_load_is_normal_again_every_five_seconds() {
         let verdicts = simulate(1_500_000, |packet| if packet < 50_000 { 20 } else { 5 });
-        assert!(matches!(verdicts[..], [.., (Load::TooHigh, _), (Load::Normal, 0), (Load::Normal, 0)]), "{verdicts:?}");
+        std::assert_matches!(
+            verdicts[..],
+            [.., (Load::TooHigh, _), (Load::Normal, 0), (Load::Normal, 0)],
+            "{verdicts:?}"
+        );
     }
 
     #[test]

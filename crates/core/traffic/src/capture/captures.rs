@@ -494,7 +494,7 @@ impl Captures {
     ///
     /// # Errors
     /// As [`CaptureReader::next`]. More packets may follow: call again.
-    #[allow(clippy::should_implement_trait, reason = "a packet borrows from the reader, which Iterator can't express")]
+    #[expect(clippy::should_implement_trait, reason = "a packet borrows from the reader, which Iterator can't express")]
     pub fn next(&mut self) -> Result<Option<Packet<'_>>, Damage> {
         if self.packets.is_multiple_of(1024) {
             self.meter.store(self.offset(), Ordering::Relaxed);

@@ -1,7 +1,7 @@
 //! IPv4 and IPv6 headers.
 //!
 //! References: RFC 791 (IPv4), RFC 8200 (IPv6), RFC 4302 (authentication header).
-#![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
+#![expect(clippy::inline_always, reason = "a packet would be copied at each call")]
 
 use std::net::IpAddr;
 

@@ -3,7 +3,7 @@
 //! References: the link-layer header types of tcpdump.org, IEEE 802.1Q, RFC 7348 (VXLAN), RFC 8926 (Geneve), RFC
 //! 2784 and 2890 (GRE), draft-foschiano-erspan (ERSPAN), RFC 2003, 2473 and 4213 (IP in IP), RFC 3032 (MPLS), RFC
 //! 2516 (`PPPoE`).
-#![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
+#![expect(clippy::inline_always, reason = "a packet would be copied at each call")]
 
 use std::net::{IpAddr, SocketAddr};
 

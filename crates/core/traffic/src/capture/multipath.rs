@@ -43,7 +43,7 @@ impl MultipathOption {
             [MP_CAPABLE_VERSION_1, _, ref keys @ ..] => Self { mapping: first_mapping(keys), ..Self::default() },
             [first, ..] if first >> 4 == MP_JOIN => Self { is_join: true, ..Self::default() },
             [first, flags, ref fields @ ..] if first >> 4 == DATA_SEQUENCE_SIGNAL => {
-                data_sequence_signal(flags, fields).map(|(_, option)| option).unwrap_or_default()
+                data_sequence_signal(flags, fields).map_or_default(|(_, option)| option)
             }
             _ => Self::default(),
         }

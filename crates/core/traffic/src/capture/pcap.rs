@@ -1,7 +1,7 @@
 //! Formats that consist of a file header and records: pcap, modified pcap, snoop.
 //!
 //! References: draft-ietf-opsawg-pcap; RFC 1761 (snoop), with the data link types of RFC 3827.
-#![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
+#![expect(clippy::inline_always, reason = "a packet would be copied at each call")]
 
 use std::io::{self, Read};
 use std::ops::Range;

@@ -1,7 +1,7 @@
 //! The pcapng format: blocks with their length at both ends, in sections that each have a byte order.
 //!
 //! Reference: draft-ietf-opsawg-pcapng.
-#![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
+#![expect(clippy::inline_always, reason = "a packet would be copied at each call")]
 
 use std::borrow::Cow;
 use std::io::Read;

@@ -1,5 +1,5 @@
 //! Reads capture files of all supported formats.
-#![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
+#![expect(clippy::inline_always, reason = "a packet would be copied at each call")]
 
 use std::io::{self, Read};
 
@@ -163,7 +163,7 @@ impl<R: Read> CaptureReader<R> {
     ///
     /// Reading continues with the next pcapng block of a known type whose two lengths agree. In pcap, it takes two
     /// plausible records in a row, or one that ends exactly at the end of the file.
-    #[allow(clippy::should_implement_trait, reason = "a packet borrows from the reader, which Iterator can't express")]
+    #[expect(clippy::should_implement_trait, reason = "a packet borrows from the reader, which Iterator can't express")]
     #[inline(always)]
     pub fn next(&mut self) -> Result<Option<Packet<'_>>, CaptureError> {
         let next = if self.next.is_some() { self.next.take() } else { self.locate()? };

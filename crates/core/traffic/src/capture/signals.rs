@@ -6,7 +6,7 @@ use super::{Generator, Packet, Segment};
 
 /// Window, options and identification of a segment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(crate) struct Signals {
     /// The sender can't take any more data.
     pub(crate) is_window_closed: bool,

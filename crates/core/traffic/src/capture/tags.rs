@@ -13,8 +13,8 @@ use crate::packet_tree::spec::{Spec, Summary, bits, ether_type, field, flag, pac
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Tag {
     Vlan,
-    VnTag,
-    TimeTag,
+    VirtualNetwork,
+    Time,
     Snap,
     FabricPath,
     Backbone,
@@ -150,8 +150,8 @@ impl Tag {
             EtherType::VLAN_TAGGED_FRAME | EtherType::PROVIDER_BRIDGING | EtherType::VLAN_DOUBLE_TAGGED_FRAME => {
                 Some(Self::Vlan)
             }
-            EtherType(0x8926) => Some(Self::VnTag),
-            EtherType(0x8988) => Some(Self::TimeTag),
+            EtherType(0x8926) => Some(Self::VirtualNetwork),
+            EtherType(0x8988) => Some(Self::Time),
             EtherType(0x8903) => Some(Self::FabricPath),
             EtherType(0x88e7) => Some(Self::Backbone),
             _ => None,
@@ -161,8 +161,8 @@ impl Tag {
     pub(crate) fn layout(self) -> &'static TagLayout {
         match self {
             Self::Vlan => &VLAN,
-            Self::VnTag => &VN_TAG,
-            Self::TimeTag => &TIME_TAG,
+            Self::VirtualNetwork => &VN_TAG,
+            Self::Time => &TIME_TAG,
             Self::Snap => &SNAP,
             Self::FabricPath => &FABRIC_PATH,
             Self::Backbone => &BACKBONE,

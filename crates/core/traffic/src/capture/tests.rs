@@ -431,7 +431,7 @@ fn reports_damage_in_pcapng() {
     let block = whole.len() - 36;
     for end in 0..whole.len() {
         let (packets, error) = read_all(&whole[..end]);
-        assert!(packets.is_empty());
+        std::assert_matches!(packets[..], []);
         assert_eq!(error.is_none(), end == 28 || end == block, "{end}: {error:?}");
         assert_eq!(error.is_some_and(|error| error.is_unreadable()), end < 28, "{end}");
     }

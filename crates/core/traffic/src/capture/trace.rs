@@ -17,20 +17,19 @@ pub(crate) struct Step {
 /// Returns the headers from the outermost to the one at which the parser has stopped, and why, if it found no use for
 /// the packet. Each lies within the one before. `truncated` is the number of bytes that weren't captured.
 pub(crate) fn trace(link: LinkType, data: &[u8], truncated: u32) -> (Vec<Step>, Option<SkipReason>) {
-    let recorder = Recorder { start: data.as_ptr().addr(), steps: RefCell::default() };
+    let recorder = Recorder { packet: data, steps: RefCell::default() };
     let reason = LayerParser::traced(link, data, truncated, &recorder).err();
     (recorder.steps.into_inner(), reason)
 }
 
-struct Recorder {
-    /// The address of the packet's first byte.
-    start: usize,
+struct Recorder<'p> {
+    packet: &'p [u8],
     steps: RefCell<Vec<Step>>,
 }
 
-impl Tracer for &Recorder {
+impl Tracer for &Recorder<'_> {
     fn enter(self, header: Header, bytes: &[u8]) {
-        let start = bytes.as_ptr().addr().saturating_sub(self.start);
-        self.steps.borrow_mut().push(Step { header, bytes: start..start + bytes.len() });
+        let bytes = self.packet.subslice_range(bytes).map_or(0..0, Into::into);
+        self.steps.borrow_mut().push(Step { header, bytes });
     }
 }

@@ -47,7 +47,7 @@ use crate::stream::{Close, Connection, Direction, End, Extent, Gap, Origin, TcpN
 
 /// A connection that was identified as Kafka.
 #[derive(Debug)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(super) struct KafkaConnection {
     connection: Connection,
     pub(super) client: Direction,
@@ -90,7 +90,7 @@ pub(super) struct KafkaConnection {
 
 /// A stream that is split into frames.
 #[derive(Debug, Default)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 struct FrameStream {
     buffered: BufferedStream,
     position: Position,

@@ -75,7 +75,7 @@ impl FetchSessions {
         picker: &mut Picker<'p>,
     ) -> FetchedTopics {
         let Fetch { catalog, layout, frame, broker, connection, notes_use } = fetch;
-        let session = connection.map(|connection| self.remove(connection)).unwrap_or_default();
+        let session = connection.map_or_default(|connection| self.remove(connection));
         let max_partitions = MAX_PARTITIONS - self.partitions;
         let mut changes = Changes { session, max_partitions, topic: None, is_in_session: false, named: 0 };
         let (mut has_metadata_log, mut replica) = (false, None);
@@ -223,7 +223,7 @@ mod tests {
             let fetch =
                 Fetch { catalog: &catalog, layout: &layout, frame: &frame, broker, connection, notes_use: true };
             let list = sessions.request(fetch, &names, &mut Picker::default()).list;
-            list.map(|list| names.list(list).unwrap().join(" ")).unwrap_or_default()
+            list.map_or_default(|list| names.list(list).unwrap().join(" "))
         };
         assert_eq!(fetch(0, &[("b", 0), ("a", 0)], &[]), "");
         assert_eq!(fetch(1, &[], &[]), "a b");

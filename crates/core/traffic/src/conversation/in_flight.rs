@@ -108,7 +108,7 @@ pub(super) type UnansweredRequest = (u64, Unanswered, Time);
 
 /// A request that waits for its response.
 #[derive(Debug, Clone)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(super) struct InFlightRequest {
     /// Message number.
     pub(super) index: u64,

@@ -1,5 +1,4 @@
 //! Decoded messages.
-#![allow(clippy::disallowed_fields, reason = "this is where the client id is wrapped")]
 
 use std::net::SocketAddr;
 use std::num::NonZeroI64;
@@ -307,7 +306,7 @@ impl<'a, 'p> Message<'a, 'p> {
 
     /// The ids of [these topics](Message::session_topics), if its session has ids.
     pub fn session_ids(&self) -> Box<[TopicId]> {
-        self.layout.context.session_topics.map(|list| self.topics.ids_of_list(list)).unwrap_or_default()
+        self.layout.context.session_topics.map_or_default(|list| self.topics.ids_of_list(list))
     }
 
     /// The cluster of its broker. Finding it may take a pass over the capture.

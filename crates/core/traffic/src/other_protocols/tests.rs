@@ -38,7 +38,7 @@ fn recognizes_tls() {
     assert!(identify_protocol(&alert).unwrap().to_string().contains("handshake_failure"));
     // As in a Java client's log: "Received an unexpected ... size 352518912".
     assert!(explain_size(352_518_912, &[]).unwrap().contains("alert"));
-    assert!(matches!(identify_protocol(&[0x17, 3, 3, 0, 40, 1]), Some(OtherProtocol::Tls { content: 23, .. })));
+    std::assert_matches!(identify_protocol(&[0x17, 3, 3, 0, 40, 1]), Some(OtherProtocol::Tls { content: 23, .. }));
     assert_eq!(identify_protocol(&[0x80, 0x2e, 1, 3, 1, 0, 0x15]), Some(OtherProtocol::Ssl2Hello));
     assert_eq!(identify_protocol(&[0x16, 3, 1, 0xff, 0xff, 0, 0]), None, "longer than a record can be");
 }

@@ -1,5 +1,5 @@
 //! One TCP connection: SYN, FIN, RST, and two streams.
-#![allow(clippy::inline_always, reason = "called for each packet, but also from rare paths")]
+#![expect(clippy::inline_always, reason = "called for each packet, but also from rare paths")]
 
 mod alerts;
 mod attempt;

@@ -1,5 +1,5 @@
 //! Delivers streams to the sink.
-#![allow(clippy::inline_always, reason = "the outputs would be copied for each packet")]
+#![expect(clippy::inline_always, reason = "the outputs would be copied for each packet")]
 
 use std::sync::Arc;
 

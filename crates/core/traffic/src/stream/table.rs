@@ -282,7 +282,7 @@ impl Reassembler {
         self.holds = Holds::default();
     }
 
-    #[allow(clippy::inline_always, reason = "the key would be copied for each packet")]
+    #[expect(clippy::inline_always, reason = "the key would be copied for each packet")]
     #[inline(always)]
     fn find(&self, key: Key) -> Option<u32> {
         if self.flow(self.last).is_some_and(|flow| flow.key == key) {

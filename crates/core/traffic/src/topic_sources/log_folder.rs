@@ -108,6 +108,6 @@ mod tests {
         assert_eq!(names(""), "ledger-7:79 quotes.v2:ae ledger-7:70");
         assert_eq!(names("b"), "quotes.v2:ae");
         assert_eq!(names("a/ledger-7-1"), "ledger-7:79");
-        assert!(matches!(read(&root.path().join("b/crashed-0")), Err(SourceError::NoPartitions)));
+        std::assert_matches!(read(&root.path().join("b/crashed-0")), Err(SourceError::NoPartitions));
     }
 }

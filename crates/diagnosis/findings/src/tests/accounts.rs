@@ -165,14 +165,14 @@ fn a_reader_that_keeps_going_back_is_stuck_there() {
     let stuck = summaries(&findings, "stuck-consumer");
     let expected = "billing keeps rewinding to offset 0 of t[0]. It returned to that offset 19 times";
     assert!(stuck[0].starts_with(expected), "{stuck:?}");
-    assert!(summaries(&findings, "growing-lag").is_empty());
+    assert_eq!(summaries(&findings, "growing-lag"), [""; 0]);
 
     for first in (20..200).step_by(10) {
         fetch(&mut scenario, first..first + 10, 2000);
         scenario.wait(1000);
     }
     assert_eq!(reader(&scenario, state), (None, Some(1800)));
-    assert!(summaries(&scenario.findings(), "stuck-consumer").is_empty());
+    assert_eq!(summaries(&scenario.findings(), "stuck-consumer"), [""; 0]);
 }
 
 #[test]

@@ -256,9 +256,9 @@ fn overlapping_offsets_are_no_loss() {
     let expected = "broker 10.0.0.1:9092 assigned the same offsets to different batches in topic orders. BaseOffset of orders[0] is 1 in \
                     Produce v9 after a batch at 0 to 4, so at least 5 was expected.";
     assert_eq!(summaries(&findings, "inconsistent-log"), [expected]);
-    assert!(summaries(&findings, "lost-records").is_empty());
+    assert_eq!(summaries(&findings, "lost-records"), [""; 0]);
     assert_eq!(found(sent(&[(plain(0), Ok(0)), (plain(1), Ok(0)), (plain(2), Ok(0))])).len(), 1);
-    assert!(found(sent(&[(plain(0), Ok(0)), (plain(1), Ok(0))])).is_empty());
+    assert_eq!(found(sent(&[(plain(0), Ok(0)), (plain(1), Ok(0))])), [""; 0]);
 }
 
 #[test]
@@ -274,7 +274,7 @@ fn offsets_may_go_back_after_a_truncation() {
         }
         produce(&mut scenario, link, 9, plain(1).encode(), Ok(12));
         let findings = scenario.findings();
-        assert!(summaries(&findings, "inconsistent-log").is_empty());
+        assert_eq!(summaries(&findings, "inconsistent-log"), [""; 0]);
         assert!(error || summaries(&findings, "lost-records").len() == 1);
     }
 }
@@ -331,7 +331,7 @@ fn checks_sequence_numbers() {
 
 #[test]
 fn sequence_numbers_may_wrap_be_missed_or_be_forgotten() {
-    assert!(found(sent(&[(numbered(0, i32::MAX - 2), Ok(0)), (numbered(0, 2), Ok(5))])).is_empty());
+    assert_eq!(found(sent(&[(numbered(0, i32::MAX - 2), Ok(0)), (numbered(0, 2), Ok(5))])), [""; 0]);
     let mut missed = sent(&[(numbered(0, 0), Ok(0))]);
     missed.missed_if(true, |it| produce(it, LINK, 9, numbered(0, 5).encode(), Err(7)));
     produce(&mut missed, LINK, 9, numbered(0, 10).encode(), Err(OUT_OF_ORDER));

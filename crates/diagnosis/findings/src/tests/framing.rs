@@ -54,5 +54,5 @@ fn a_broker_that_goes_on_got_other_bytes() {
 #[test]
 fn a_private_api_is_a_frame() {
     let request = b"\0\0\0\x0f\x27\x10\0\0\0\0\0\x02\0\x04shop\0";
-    assert!(summaries(&stray(Side::Request, request, false).findings(), "lost-framing").is_empty());
+    assert_eq!(summaries(&stray(Side::Request, request, false).findings(), "lost-framing"), [""; 0]);
 }

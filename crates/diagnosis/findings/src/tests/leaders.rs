@@ -78,7 +78,7 @@ fn changes_at_the_end_of_a_large_response_are_events() {
             events,
             ["orders[7], leader changed from broker 1 to broker 2", "orders[7], ISR changed from [1] to [2]"]
         );
-        assert!(analysis.limits().is_empty());
+        assert_eq!(analysis.limits(), [""; 0]);
     });
 }
 

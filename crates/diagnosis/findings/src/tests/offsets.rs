@@ -120,7 +120,7 @@ fn lag_that_grows_by_less_than_a_second_is_not_reported() {
         commit(&mut scenario, COORDINATOR, end - 100 * (round + 1));
         scenario.wait(5000);
     }
-    assert!(summaries(&scenario.findings(), "growing-lag").is_empty());
+    assert_eq!(summaries(&scenario.findings(), "growing-lag"), [""; 0]);
 }
 
 #[test]
@@ -148,7 +148,7 @@ fn a_tool_that_runs_again_is_not_stuck() {
         scenario.close(Link("tool", port, 1), Side::Request);
         scenario.wait(5000);
     }
-    assert!(summaries(&scenario.findings(), "stuck-consumer").is_empty());
+    assert_eq!(summaries(&scenario.findings(), "stuck-consumer"), [""; 0]);
 }
 
 #[test]
@@ -162,5 +162,5 @@ fn a_batch_that_had_overtaken_another_is_no_gap() {
         ];
         scenario.exchange(link, ApiKey::PRODUCE, 9, &produce(sequence), &accepted);
     }
-    assert!(summaries(&scenario.findings(), "out-of-order-sequence").is_empty());
+    assert_eq!(summaries(&scenario.findings(), "out-of-order-sequence"), [""; 0]);
 }

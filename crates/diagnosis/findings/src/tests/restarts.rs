@@ -104,7 +104,7 @@ fn a_broker_that_leads_again_after_its_restart_has_not_crashed() {
     retry(&mut scenario, 5, |_| {});
     scenario.wait(60_000);
     metadata(&mut scenario, OTHER, 1, true);
-    assert!(summaries(&scenario.findings(), "broker-outage").is_empty());
+    assert_eq!(summaries(&scenario.findings(), "broker-outage"), [""; 0]);
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn one_shutdown_that_closes_several_connections_is_no_missing_login() {
     for link in links {
         scenario.close(link, Side::Response);
     }
-    assert!(summaries(&scenario.findings(), "sasl-mismatch").is_empty());
+    assert_eq!(summaries(&scenario.findings(), "sasl-mismatch"), [""; 0]);
 }
 
 #[test]

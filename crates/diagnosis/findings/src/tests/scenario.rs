@@ -29,7 +29,7 @@ pub(crate) fn check(capture: Vec<u8>) -> Vec<Finding> {
 
 pub(crate) fn check_with(capture: Vec<u8>, decoders: &Decoders) -> (Vec<Finding>, Unexamined) {
     analyze(capture, decoders, None, |analysis| {
-        assert!(analysis.limits().is_empty());
+        assert_eq!(analysis.limits(), [""; 0]);
         let checked = crate::check(analysis, &Thresholds::default());
         (checked.findings, checked.unexamined)
     })
@@ -196,7 +196,7 @@ impl Scenario {
     /// Also examines keys and values.
     pub(crate) fn findings_with(self, decoders: &Decoders) -> (Vec<Finding>, Unexamined) {
         analyze(self.capture, decoders, None, |analysis| {
-            assert!(analysis.limits().is_empty());
+            assert_eq!(analysis.limits(), [""; 0]);
             let checked = check_sketch(analysis);
             (checked.findings, checked.unexamined)
         })

@@ -178,7 +178,7 @@ fn missing_packets_and_lost_requests_are_no_silence() {
     hold_up(&mut scenario, &all, |scenario| {
         scenario.missed_if(true, |scenario| (0..3).for_each(|_| work(scenario, &all)));
     });
-    assert!(summaries(&scenario.findings(), "slow-broker").is_empty());
+    assert_eq!(summaries(&scenario.findings(), "slow-broker"), [""; 0]);
 
     let mut scenario = Scenario::new();
     work(&mut scenario, &all);
@@ -188,7 +188,7 @@ fn missing_packets_and_lost_requests_are_no_silence() {
         }
         scenario.wait(20_000);
     }
-    assert!(summaries(&scenario.findings(), "slow-broker").is_empty());
+    assert_eq!(summaries(&scenario.findings(), "slow-broker"), [""; 0]);
 }
 
 /// Two clients of broker 1 wait 8 s for an API, and a producer as long for broker 2, which answers another client meanwhile.

@@ -185,7 +185,7 @@ fn a_client_stops_waiting_when_it_closes_the_connection() {
     }
     let time = profile(&scenario, |client| client.producer.as_ref().unwrap().time.get(State::Unanswered));
     assert_eq!(time.milliseconds(), 100);
-    assert!(summaries(&scenario.findings(), "unanswered-requests").is_empty());
+    assert_eq!(summaries(&scenario.findings(), "unanswered-requests"), [""; 0]);
 }
 
 #[test]

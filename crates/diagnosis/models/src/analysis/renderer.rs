@@ -129,7 +129,7 @@ impl<'p> AnalysisRenderer<'p> {
             let is_copy = message.is_forwarded() && !self.filter.as_deref().is_some_and(Filter::names_legs);
             part.counts.count(message, observation, &part.observations, self.interval, is_copy);
         }
-        let faults = FaultSummary::of(observation.fault.as_deref().map(std::slice::from_ref).unwrap_or_default());
+        let faults = FaultSummary::of(observation.fault.as_deref().map_or_default(std::slice::from_ref));
         let is_malformed =
             faults.faulty || observation.has_corrupt_batch || self.has_malformed_records(message, observation);
         FaultSummary { faulty: is_malformed, ..faults }

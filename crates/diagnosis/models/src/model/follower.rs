@@ -17,7 +17,7 @@ use crate::observation::{Needs, Observation, ObservationReader};
 const MAX_SPARE: usize = 1024;
 
 /// Is called after the models were updated.
-#[allow(unused_variables, reason = "the names are documentation")]
+#[expect(unused_variables, reason = "the names are documentation")]
 pub trait Listener<'p> {
     /// A request or response, before it is joined with the other one.
     fn message(&mut self, message: &Observation<'p>, models: &Models) {}

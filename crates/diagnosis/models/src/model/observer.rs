@@ -92,7 +92,7 @@ pub struct Observations<'p> {
     /// Each version of the topic names that the messages had, with the number of `names` before its first message.
     pub(super) topics: Vec<(usize, TopicNames)>,
     /// Examined messages, to be overwritten. Freeing them on another thread would take longer than examining them.
-    #[allow(clippy::vec_box, reason = "the boxes are used again")]
+    #[expect(clippy::vec_box, reason = "the boxes are used again")]
     pub(super) spare: Vec<Box<Half<Observation<'p>>>>,
     pub(super) items: Vec<Item<Box<Half<Observation<'p>>>>>,
     pub(super) size: usize,

@@ -318,7 +318,7 @@ pub(super) fn command(request: &str) -> Option<EventType> {
 
 /// What a command needs to know. It pays only for that.
 #[derive(Debug, Clone, Copy, Default)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Needs {
     /// Members and rebalances.
     pub groups: bool,

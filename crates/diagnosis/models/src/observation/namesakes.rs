@@ -17,7 +17,7 @@ impl Symbols {
 
     /// The [note](Symbols::topic_note) of a topic in parentheses, after a space. Empty if there is none.
     pub fn topic_suffix(&self, topic: Symbol) -> String {
-        self.topic_note(topic).map(|note| format!(" ({note})")).unwrap_or_default()
+        self.topic_note(topic).map_or_default(|note| format!(" ({note})"))
     }
 
     /// What people need to know besides the name of a topic: `deleted`, and its id if it could still be taken for another.

@@ -226,8 +226,7 @@ impl<'p> ObservationReader<'p> {
         spare: Option<&mut Observation<'p>>,
     ) -> Observation<'p> {
         let shown = message.client_id().map(|id| id.name(self.show_secrets)).filter(|id| !id.is_empty());
-        let (rows, facts, carried, batches, validated, frame) =
-            spare.map(Observation::take_buffers).unwrap_or_default();
+        let (rows, facts, carried, batches, validated, frame) = spare.map_or_default(Observation::take_buffers);
         Observation {
             index: message.index,
             time: message.time,
@@ -608,7 +607,7 @@ impl<'p> Collector<'_, '_, 'p> {
 
     /// The position in the frame at which some of its bytes start.
     fn position_of(&self, bytes: &[u8]) -> u32 {
-        bytes.as_ptr().addr().wrapping_sub(self.message.frame.as_ptr().addr()) as u32
+        self.message.frame.subslice_range(bytes).map_or(u32::MAX, |place| place.start as u32)
     }
 
     fn batches(&mut self, records: &[u8]) {

@@ -19,7 +19,7 @@ const MAX_PARTITIONS: usize = 1 << 18;
 
 /// Where a message is in its stream.
 #[derive(Debug, Clone, Copy)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(crate) struct Framing {
     pub correlation: Option<i32>,
     pub is_token: bool,

@@ -372,7 +372,7 @@ impl Symbols {
     pub fn lifetime(&self, topic: Symbol) -> Lifetime {
         match self.generation(topic) {
             Some(generation) => self.topics.lifetime(self.cluster(topic), self.bytes(topic), generation),
-            None => self.topic_id(topic).map(|id| self.topics.lifetime_of_id(id)).unwrap_or_default(),
+            None => self.topic_id(topic).map_or_default(|id| self.topics.lifetime_of_id(id)),
         }
     }
 

@@ -371,7 +371,7 @@ impl<'g> Table<'g> {
     pub(super) fn approximation(&self) -> Option<String> {
         let dropped = self.dropped?;
         let sum = self.ranking().filter(|measure| measure.sum(&Totals::default()).is_some());
-        let bound = sum.map(|measure| format!(", {} by at most {dropped}", measure.column().key)).unwrap_or_default();
+        let bound = sum.map_or_default(|measure| format!(", {} by at most {dropped}", measure.column().key));
         Some(format!("Too many values: the smallest rows are left out. Approximate counts may be too low{bound}."))
     }
 

@@ -43,7 +43,7 @@ pub fn write<'p>(
         text: String::new(),
         out,
     };
-    let inheritable = input.filter().map(|matcher| matcher.filter().inheritable_fields()).unwrap_or_default();
+    let inheritable = input.filter().map_or_default(|matcher| matcher.filter().inheritable_fields());
     let mut summary = pipeline::run(input, &mut report)?;
     if report.has_lines {
         let empty = columns.names().zip(columns.fields()).zip(&report.are_empty).filter(|(_, is_empty)| **is_empty);

@@ -1,5 +1,5 @@
 //! The columns of the message list, on any kind of display.
-#![allow(clippy::inline_always, reason = "columns and cells are constants where these are called")]
+#![expect(clippy::inline_always, reason = "columns and cells are constants where these are called")]
 
 use std::borrow::Cow;
 

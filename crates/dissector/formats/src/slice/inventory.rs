@@ -17,7 +17,7 @@ pub(super) struct Identity {
 
 /// A message of the capture.
 #[derive(Debug, Clone, Copy)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(super) struct Original {
     identity: Identity,
     key: Option<ApiKey>,

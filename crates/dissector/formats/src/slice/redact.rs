@@ -98,7 +98,7 @@ impl Withheld {
 
 /// Redacts messages.
 #[derive(Clone)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Redactor<'p> {
     decoding: DecodeOptions<'p>,
     pub(super) level: Level,
@@ -298,7 +298,7 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
             self.end_at(self.body);
         }
         self.scrub(0, u32::MAX);
-        (self.buffers.pop().map(|buffer| buffer.bytes).unwrap_or_default(), self.end)
+        (self.buffers.pop().map_or_default(|buffer| buffer.bytes), self.end)
     }
 
     fn push_buffer(&mut self, bytes: &[u8]) {
@@ -443,7 +443,7 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
         if self.faulty_container == Some(buffer.source) {
             return self.end_at(offset);
         }
-        let below = self.buffers.last().map(|buffer| &*buffer.bytes).unwrap_or_default();
+        let below = self.buffers.last().map_or_default(|buffer| &*buffer.bytes);
         let original = below.get(start as usize..buffer.source.end() as usize).unwrap_or_default();
         match compress_to(codec, &buffer.bytes, original, length as usize) {
             Some(compressed) => _ = self.write(start, compressed),

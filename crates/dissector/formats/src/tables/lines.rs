@@ -112,7 +112,7 @@ fn write_column(out: &mut Vec<u8>, is_json: bool, row: &Row<'_, '_>, number: usi
 }
 
 /// Appends a cell, and returns whether it had to be changed.
-#[allow(clippy::inline_always, reason = "a call would take as long as writing a number")]
+#[expect(clippy::inline_always, reason = "a call would take as long as writing a number")]
 #[inline(always)]
 fn write_cell(out: &mut Vec<u8>, is_json: bool, cell: &CellRef<'_>) -> bool {
     match cell {

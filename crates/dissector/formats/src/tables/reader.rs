@@ -117,7 +117,7 @@ impl<'p> RowReader<'p> {
             line,
             connections,
         } = self;
-        let mut faults = fields.as_mut().map(|fields| fields.read(message)).unwrap_or_default();
+        let mut faults = fields.as_mut().map_or_default(|fields| fields.read(message));
         line.clear();
         if *needs_json {
             faults = json.message(line, message);

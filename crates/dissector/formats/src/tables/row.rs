@@ -50,7 +50,7 @@ impl<'r> Row<'r, '_> {
             .map(|column| if column.takes(self.data.message) { self.cell(column) } else { CellRef::Null })
     }
 
-    #[allow(clippy::inline_always, reason = "a call would take as long as reading most values")]
+    #[expect(clippy::inline_always, reason = "a call would take as long as reading most values")]
     #[inline(always)]
     pub(super) fn cell(&self, column: &Column) -> CellRef<'r> {
         match column.source {

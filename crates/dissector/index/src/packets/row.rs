@@ -146,7 +146,7 @@ impl MessageIndex<'_> {
             0 if placed.notes.has(Notes::REPORTS_GAP) => ("TCP", selective(packet, &buffer.bytes, &receiver)),
             0 if header.has(SYN) => {
                 let tree = read.tree(self, buffer)?;
-                ("TCP", tree.find("tcp.options").map(|options| options.value.to_string()).unwrap_or_default())
+                ("TCP", tree.find("tcp.options").map_or_default(|options| options.value.to_string()))
             }
             0 => ("TCP", String::new()),
             _ if placed.notes.has(Notes::KEEP_ALIVE) => ("TCP", String::new()),

@@ -200,7 +200,7 @@ impl<'p> Item<'p> {
 /// The connection of a message in a dump, with the addresses that were printed there.
 pub(super) fn connection_text(envelope: &Envelope<'_>) -> String {
     let ends = known_address(envelope.client).zip(known_address(envelope.broker));
-    let ends = ends.map(|(client, broker)| format!(", client {client}, broker {broker}")).unwrap_or_default();
+    let ends = ends.map_or_default(|(client, broker)| format!(", client {client}, broker {broker}"));
     format!("connection {}{ends}", envelope.connection.0)
 }
 

@@ -264,7 +264,7 @@ mod tests {
 
     #[test]
     fn parses_patterns() {
-        assert!(matches!(Pattern::parse("0x00 ff", false), Ok(Pattern::Bytes(bytes)) if bytes == [0, 0xff]));
+        std::assert_matches!(Pattern::parse("0x00 ff", false), Ok(Pattern::Bytes(bytes)) if bytes == [0, 0xff]);
         assert!(Pattern::parse("0x0", false).unwrap_err().contains("hex"));
         assert!(Pattern::parse("/(/", false).unwrap_err().contains("unclosed"));
         for (pattern, matching, other) in [("a.b", "xA.By", "axb"), ("A.b", "A.b", "a.b"), ("/^a.b$/", "axb", "xaxb")] {

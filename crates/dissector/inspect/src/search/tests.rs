@@ -1,5 +1,4 @@
 //! The search must find what [`Pattern::find`] finds in each message on its own.
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::collections::{HashMap, HashSet};
 use std::fs;
@@ -199,7 +198,7 @@ fn finds_comments_correlation_ids_and_empty_matches() {
     let expected: Vec<u64> = with_id.map(|(_, row)| row.index).collect();
     let all =
         sample.search(&sample.indexes[1], &Pattern::Correlation(3)).all(&mut (1..=sample.indexes[1].len()), &|_| {});
-    assert!(!expected.is_empty());
+    std::assert_matches!(expected[..], [_, ..]);
     assert_eq!(all, expected);
 }
 

@@ -53,7 +53,7 @@ fn lines(plan: &Plan) -> Vec<Line<'_>> {
 fn add_fields<'p>(lines: &mut Vec<Line<'p>>, plan: &'p Plan, of: &Struct, indent: usize) {
     for field in plan.untagged(of).iter().chain(plan.tagged(of)) {
         let nullable = if field.nullable { ", nullable" } else { "" };
-        let tag = field.tag.map(|tag| format!(", tag {tag}")).unwrap_or_default();
+        let tag = field.tag.map_or_default(|tag| format!(", tag {tag}"));
         let text = format!("{:indent$}{} {}{nullable}{tag}", "", field.name, field.type_name);
         lines.push(Line { path: &field.path, text });
         let ty = match field.ty {

@@ -227,7 +227,7 @@ impl<'p> Renderer<'p> for SectionRenderer<'_, 'p> {
                 let summary = self.summarizer.summarize(message);
                 let [errors, text] = [summary.errors, summary.text].map(|text| shortened(text.to_owned(), MAX_TEXT));
                 let diagnosis = self.repairer.diagnose_tree(formatter.tree, &message.layout, message.frame);
-                let mistake = diagnosis.map(|diagnosis| diagnosis.lines(message.frame)).unwrap_or_default();
+                let mistake = diagnosis.map_or_default(|diagnosis| diagnosis.lines(message.frame));
                 let section = Section::new(formatter, ("", message.index), Focus::WHOLE).with_mistake(&mistake);
                 Section { errors, summary: text, ..section.with_origin(message, self.options, summary.notes) }
             })

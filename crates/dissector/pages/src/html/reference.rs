@@ -109,8 +109,8 @@ pub fn api_page<'c>(
     for (side, message) in &messages {
         let (anchor, plan) = (side.as_str(), |version| catalog.plan(&message.name, version));
         let plans = previous.and_then(plan).zip(plan(version));
-        let differences = plans.map(|(old, new)| differences(old, new)).unwrap_or_default();
-        let change = note(message, version).map(VersionNote::text_with_kips).unwrap_or_default();
+        let differences = plans.map_or_default(|(old, new)| differences(old, new));
+        let change = note(message, version).map_or_default(VersionNote::text_with_kips);
         examples.push(Example { change, differences, ..Example::new(catalog, anchor, message) });
     }
     let entry = |version| {
@@ -119,8 +119,8 @@ pub fn api_page<'c>(
             version,
             file: file_name(api, version),
             is_removed: notes.clone().flatten().any(|note| note.removed.is_some()),
-            releases: notes.clone().flatten().next().map(releases).unwrap_or_default(),
-            changes: notes.map(|note| note.map(VersionNote::text_with_kips).unwrap_or_default()).collect(),
+            releases: notes.clone().flatten().next().map_or_default(releases),
+            changes: notes.map(|note| note.map_or_default(VersionNote::text_with_kips)).collect(),
         }
     };
     let reference = Reference {
@@ -150,7 +150,7 @@ pub fn all_pages(
             let Some(content) = ReferencePage::new(catalog, api, version, values) else { continue };
             save(&file_name(api, version), &api_page(catalog, (api, version), &content, None, true)?)?;
             for message in [&content.request, &content.response].into_iter().flatten() {
-                let names = catalog.plan(&message.name, version).map(field_names).unwrap_or_default();
+                let names = catalog.plan(&message.name, version).map_or_default(field_names);
                 terms.extend(names.into_iter().map(|name| (name.to_owned(), version)));
                 for kip in note(message, version).into_iter().flat_map(|note| &note.kips) {
                     terms.entry(format!("KIP-{kip}")).or_insert(version);
@@ -181,7 +181,7 @@ fn guide_terms(guide: &Guide, sections: &[Section]) -> String {
     let terms = sections.iter().flat_map(|section| section.terms().map(|term| format!("{term}#{}", section.anchor)));
     // The guides to the formats of records have the names of their schemas.
     let plan = CATALOG.plan(guide.name, CATALOG.versions(guide.name).last);
-    let fields: BTreeSet<&str> = plan.map(field_names).unwrap_or_default().into_iter().collect();
+    let fields: BTreeSet<&str> = plan.map_or_default(field_names).into_iter().collect();
     terms.chain(fields.iter().map(|field| format!("{field}#{field}"))).collect::<Vec<_>>().join("|")
 }
 

@@ -106,8 +106,7 @@ impl<'d> Split<'d> {
 fn tcp_length(data: &[u8], link: LinkType, blank: &Packet<'_>) -> Option<usize> {
     let packet = Packet { link, data, original_length: data.len() as u32, ..blank.clone() };
     let payload = segment(&packet).ok()?.payload;
-    let end = payload.as_ptr_range().end.addr().checked_sub(data.as_ptr().addr())?;
-    (1..=data.len()).contains(&end).then_some(end)
+    Some(data.subslice_range(payload)?.end)
 }
 
 /// A capture with an empty packet, which provides everything that dumps don't say about theirs.

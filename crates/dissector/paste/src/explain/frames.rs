@@ -121,7 +121,7 @@ impl<'p> Judge<'_, 'p> {
             return false;
         }
         let sample = || whole_frames(bytes).take(SAMPLE);
-        let first = sample().next().map(|frame| frame.bytes).unwrap_or_default();
+        let first = sample().next().map_or_default(|frame| frame.bytes);
         let frames = split::Split {
             reach_end: reaches_end,
             fit_hint: *self.hint == Hint::None || sample().all(|frame| self.is_response(frame.bytes)),

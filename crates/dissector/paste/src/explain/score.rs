@@ -1,6 +1,6 @@
 //! Finds the evidence for a reading: whether it fits, and how plausible its elements are.
 
-#![allow(clippy::cast_possible_wrap, reason = "lengths are limited before they are weighed")]
+#![expect(clippy::cast_possible_wrap, reason = "lengths are limited before they are weighed")]
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -18,7 +18,7 @@ use super::readings::{Form, Reading};
 
 /// How well a reading explains the bytes.
 #[derive(Debug, Clone, Copy)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(super) struct Score {
     /// The weight of its plausible elements: roughly, how rarely random bytes would look this much like the message.
     pub(super) bits: i32,
@@ -222,7 +222,7 @@ fn first_batch(records: &[u8]) -> Option<BatchInfo> {
     BatchInfo::batches(records).next().and_then(|(_, batch)| BatchInfo::read(batch))
 }
 
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 struct Evidence<'b, 'p> {
     catalog: &'p Catalog,
     bytes: &'b [u8],

@@ -416,7 +416,7 @@ enum Radix {
 
 /// Properties of the numbers in a list, which determine the base of those without a prefix.
 #[derive(Debug, Default)]
-#[allow(clippy::struct_excessive_bools, reason = "independent observations")]
+#[expect(clippy::struct_excessive_bools, reason = "independent observations")]
 struct ListStyle {
     prefix: bool,
     letter: bool,

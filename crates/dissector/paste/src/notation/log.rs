@@ -213,7 +213,7 @@ fn split(text: &str, reads_json: bool) -> Log {
             continue;
         }
         let may_hold_zeros = may_hold_zeros(line.text);
-        let row = Some(line).filter(|_| has_rows || may_hold_zeros).and_then(Row::read).filter(|row| {
+        let row = (has_rows || may_hold_zeros).then_some(line).and_then(Row::read).filter(|row| {
             let has_bytes = row.groups.first().is_some_and(|group| group.digits.len() == 2);
             !row.groups.is_empty() && (row.offset.is_delimited || row.offset.is_od() || has_bytes)
         });

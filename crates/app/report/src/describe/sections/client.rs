@@ -299,7 +299,7 @@ fn topic_with_extent(facts: &Facts<'_>, topic: Symbol, used: u64, are_all: bool)
         None => format!("{} seen", amount(used, "partition")),
     };
     let basis = if facts.names.inferred_id(topic).is_some() { "name inferred, " } else { "" };
-    let note = facts.names.topic_note(topic).map(|note| note + ", ").unwrap_or_default();
+    let note = facts.names.topic_note(topic).map_or_default(|note| note + ", ");
     format!("{} ({note}{basis}{extent})", facts.names.text(topic))
 }
 
@@ -333,8 +333,7 @@ fn requests(facts: &Facts<'_>, client: &Profile<'_>) -> String {
     let mut apis: Vec<_> = client.activity.calls.iter().filter(|calls| calls.requests > 0).collect();
     apis.sort_by_key(|calls| Reverse((calls.failed_requests() > 0, calls.requests)));
     let texts = apis.iter().map(|calls| {
-        let failed =
-            counted(calls.failed_requests(), "failed").map(|failed| format!(" ({failed})")).unwrap_or_default();
+        let failed = counted(calls.failed_requests(), "failed").map_or_default(|failed| format!(" ({failed})"));
         format!("{} {}{failed}", number(calls.requests), codes::api(facts.scene.catalog, calls.api))
     });
     listed(texts, if facts.is_brief() { MAX_BRIEF_APIS } else { MAX_APIS })

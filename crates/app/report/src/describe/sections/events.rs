@@ -121,7 +121,7 @@ fn fold<'a>(events: &[&'a StoryEvent], limit: usize) -> Vec<Fold<'a>> {
 fn line(facts: &Facts<'_>, &Fold { first, count }: &Fold<'_>, owner: Option<Client>) -> String {
     let is_own = owner.is_some() && first.subject.client == owner;
     let actor = if is_own { None } else { first.actor(facts.names) };
-    let who = actor.map(|actor| actor + " ").unwrap_or_default();
+    let who = actor.map_or_default(|actor| actor + " ");
     let later = if count > 1 { "; similar events follow" } else { "" };
     format!("at {} ({}), {who}{}{later}", facts.clock.at(first.time), first.evidence, first.summary(facts.names))
 }

@@ -158,5 +158,5 @@ fn reader_name(facts: &Facts<'_>, reader: &Reader<'_>) -> String {
     if let Some(group) = reader.group {
         return format!("group {}", facts.names.quoted(group));
     }
-    reader.shares.keys().next().map(|client| facts.names.quoted_client(client.client())).unwrap_or_default()
+    reader.shares.keys().next().map_or_default(|client| facts.names.quoted_client(client.client()))
 }

@@ -142,7 +142,7 @@ impl BrokerRow<'_> {
     /// The address at which clients reach the node, as it is advertised. `--broker` shows all its addresses.
     fn address(&self) -> String {
         let Node { addresses, host, .. } = &self.node;
-        let port = self.client_address.map(|address| format!(":{}", address.port())).unwrap_or_default();
+        let port = self.client_address.map_or_default(|address| format!(":{}", address.port()));
         let advertised = addresses.iter().find(|address| address.ends_with(&port)).or(addresses.first());
         advertised.cloned().or(host.map(|host| host.to_string())).unwrap_or_else(|| "unknown".to_owned())
     }

@@ -45,7 +45,7 @@ pub(super) fn client(facts: &Facts<'_>, client: Instance) -> Phrase {
 /// The first client id, and the number of the other clients.
 pub(super) fn clients<'i>(facts: &Facts<'_>, mut all: impl ExactSizeIterator<Item = &'i Instance>) -> Phrase {
     let more = and_more(all.len());
-    all.next().map(|first| client(facts, *first).with_suffix(&more)).unwrap_or_default()
+    all.next().map_or_default(|first| client(facts, *first).with_suffix(&more))
 }
 
 pub(super) fn group(facts: &Facts<'_>, group: Symbol) -> Phrase {

@@ -192,7 +192,7 @@ fn inflow<'a>(facts: &Facts<'a>, (topic, number): Place) -> Option<&'a Inflow<'a
 impl<'a> PartitionRow<'a> {
     fn new(facts: &Facts<'a>, place @ (topic, number): Place, reading: Option<Reading<'a>>) -> Self {
         let inflow = inflow(facts, place);
-        let shape = inflow.map(|inflow| inflow.shape).unwrap_or_default();
+        let shape = inflow.map_or_default(|inflow| inflow.shape);
         let leadership = facts.models.nodes.leadership(place);
         Self { topic, number, inflow, shape, leadership, reading, names_topic: false, is_first_of_partition: true }
     }
@@ -272,7 +272,7 @@ impl Reading<'_> {
 
     /// ` until 18.0 s`, if the consumer has handed the partition on to a member that isn't known.
     fn until(self, facts: &Facts<'_>) -> String {
-        self.progress.handed_on.map(|time| format!(" until {}", facts.clock.at(time))).unwrap_or_default()
+        self.progress.handed_on.map_or_default(|time| format!(" until {}", facts.clock.at(time)))
     }
 
     /// What the reader fetches next or, if none of its fetches is known, where it would resume.

@@ -81,7 +81,7 @@ fn consumers(facts: &Facts<'_>, applications: &Applications<'_>, flow: &Flow<'_>
     for reader in &flow.readers {
         let name = match reader.group {
             Some(group) => format!("group {}", facts.names.text(group)),
-            None => reader.clients.first().map(|client| applications.name(*client)).unwrap_or_default(),
+            None => reader.clients.first().map_or_default(|client| applications.name(*client)),
         };
         let committed = Balance::of_reader(flow, reader).committed.map(Count::at_least);
         let volume = reader.fetched().max(committed).unwrap_or(0);

@@ -197,7 +197,7 @@ impl Scale {
     }
 
     /// The square root keeps small flows visible beside large ones.
-    #[allow(clippy::cast_precision_loss, reason = "it is only drawn")]
+    #[expect(clippy::cast_precision_loss, reason = "it is only drawn")]
     fn line_width(&self, volume: u64) -> f64 {
         THINNEST_LINE + LINE_RANGE * (volume as f64 / self.largest_volume as f64).sqrt()
     }

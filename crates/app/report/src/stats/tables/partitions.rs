@@ -123,7 +123,7 @@ fn rows(models: &Models) -> Vec<PartitionRow<'_>> {
             rows.push(PartitionRow { place: Some(*place), partition, lag: None, fetch_lag: None });
             continue;
         }
-        let cursors = cursors.get(place).map(Vec::as_slice).unwrap_or_default();
+        let cursors = cursors.get(place).map_or_default(Vec::as_slice);
         let lag = group_lags.get(place).copied();
         let mut fetch_lag = largest_fetch_lag(models, *place, cursors, Consumers::Present);
         // A consumer that has left is only of interest if nothing else is known.

@@ -134,7 +134,7 @@ impl Inspector {
         if let Some(count) = scene.matches.and_then(|matches| matches.describe(at_cursor)) {
             let place =
                 |found: Span| format!(" at {}", scene.options.offsets.text(scene.message, found.buffer, found.start));
-            legend.add_mark(&(count + &scene.found.map(place).unwrap_or_default()), scene.theme.matched());
+            legend.add_mark(&(count + &scene.found.map_or_default(place)), scene.theme.matched());
         }
         legend
     }

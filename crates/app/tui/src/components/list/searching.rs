@@ -95,7 +95,7 @@ impl List {
     }
 
     fn not_found(&self, is_in_copy: bool, partial: u64, unreadable: u64) -> Requests {
-        let text = self.search.pattern.as_ref().map(|(text, _)| text.as_str()).unwrap_or_default();
+        let text = self.search.pattern.as_ref().map_or_default(|(text, _)| text.as_str());
         let mut notice = format!("{text} not found");
         if is_in_copy {
             notice.push_str(" in this copy");

@@ -130,7 +130,7 @@ impl Tables {
             Target::Record(run) => (run.message, Some(Destination::Record(run.batch, run.positions.start))),
             Target::Message(number) => (*number, None),
             Target::Finding(finding) if let Some(evidence) = finding.evidence.get(at) => {
-                let path = evidence.field.as_ref().map(|field| format!(" {}", field.path)).unwrap_or_default();
+                let path = evidence.field.as_ref().map_or_default(|field| format!(" {}", field.path));
                 let count = finding.evidence.len();
                 requests.push(notify(format!("evidence {} of {count}: #{}{path}", at + 1, evidence.message)));
                 (evidence.message, evidence.field.as_ref().map(|field| Destination::Bytes(field.offset, field.length)))

@@ -72,7 +72,7 @@ pub(crate) fn places(message: &dyn Dissection, places: &[Option<Place>], offsets
             Place::Fault(_) => format!("[{offset}]  {:digits$}{margin}", ""),
         }
     };
-    places.iter().map(|place| place.map(text).unwrap_or_default()).collect()
+    places.iter().map(|place| place.map_or_default(text)).collect()
 }
 
 /// The columns that [`draw_place`] takes for the longest of some places.

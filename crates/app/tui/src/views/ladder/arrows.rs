@@ -125,7 +125,7 @@ fn lane_names(lanes: &[Lane], shown: usize, column: usize) -> Vec<String> {
     let names = ShortNames::new(column - 1, lanes.iter().take(shown).map(|lane| &*lane.name));
     let mut heading = Vec::new();
     for (at, Lane { name, port }) in lanes.iter().take(shown).enumerate() {
-        let port = port.map(|port| format!(":{port}")).unwrap_or_default();
+        let port = port.map_or_default(|port| format!(":{port}"));
         let both = format!("{name}{port}");
         // The last name has the rest of the line.
         if at + 1 == shown || width(&both) < column {
@@ -152,7 +152,7 @@ fn place(lines: &mut Vec<String>, x: usize, text: &str) {
 
 /// The time since the first packet, and since the previous arrow.
 fn times(arrow: &Arrow, theme: Theme) -> [Cell; 2] {
-    let gap = arrow.gap.map(|gap| Cell::number(units::text(units::latency, gap), gap)).unwrap_or_default();
+    let gap = arrow.gap.map_or_default(|gap| Cell::number(units::text(units::latency, gap), gap));
     [
         Cell::number(units::seconds(arrow.time).as_str(), arrow.time).styled(theme.faint()),
         gap.styled(if arrow.gap >= Some(LONG_GAP) { theme.heading() } else { theme.faint() }),

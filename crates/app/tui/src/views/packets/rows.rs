@@ -56,7 +56,7 @@ impl PacketRows {
     fn row(&self, packet: PacketRow, start: Time) -> Row {
         let (theme, tcp) = (self.theme, packet.tcp.as_ref());
         let is_marked = packet.notes.iter().any(|note| !HARMLESS.contains(&note.as_str()));
-        let figure = |value: Option<u32>| value.map(|it| Cell::number(it.to_string(), it.into())).unwrap_or_default();
+        let figure = |value: Option<u32>| value.map_or_default(|it| Cell::number(it.to_string(), it.into()));
         let notes = if packet.notes.is_empty() { String::new() } else { format!("[{}] ", packet.notes.join(", ")) };
         let ink = if is_marked { theme.warning() } else { theme.faint() };
         // Without the handshake, the factor of the window is unknown.
@@ -68,7 +68,7 @@ impl PacketRows {
         });
         // Nearly all segments with data have one of these.
         let flags = tcp.filter(|tcp| tcp.length == 0 || !matches!(&*tcp.flags, "ACK" | "PSH,ACK"));
-        let contents = flags.map(|tcp| format!("{} ", tcp.flags)).unwrap_or_default() + &packet.contents;
+        let contents = flags.map_or_default(|tcp| format!("{} ", tcp.flags)) + &packet.contents;
         let text = format!("{notes}{contents}").trim_end().to_owned();
         let time = self.time.text(packet.time, start, None, &self.zone);
         let cells = vec![

@@ -73,11 +73,7 @@ impl RecordRows {
             cells.client.into(),
             cells.partition.into(),
             cells.offset.map_or_else(|| "?".into(), |offset| Cell::number(offset.to_string(), offset)),
-            cells
-                .age
-                .map(|age| Cell::number(units::text(units::latency, age), age))
-                .unwrap_or_default()
-                .styled(theme.faint()),
+            cells.age.map_or_default(|age| Cell::number(units::text(units::latency, age), age)).styled(theme.faint()),
             Cell::from(cells.notes).styled(if is_marked { theme.warning() } else { theme.faint() }),
             cells.key.into(),
             cells.value.into(),

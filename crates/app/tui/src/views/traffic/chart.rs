@@ -40,7 +40,7 @@ static SERIES: [Series; 5] = [
         name: "Requests",
         width: 8,
         share: 3,
-        value: |bucket| Some(bucket.requests).filter(|_| bucket.bytes > 0),
+        value: |bucket| (bucket.bytes > 0).then_some(bucket.requests),
         write: units::integer,
         style: |theme| theme.region(Region::RequestBody),
     },

@@ -130,7 +130,7 @@ pub(in crate::dissect) fn has_sensitive_configuration(bytes: &[u8]) -> bool {
     })
 }
 
-#[allow(clippy::trivially_copy_pass_by_ref, reason = "iterators pass references")]
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "iterators pass references")]
 fn is_text(byte: &u8) -> bool {
     (b' '..=b'~').contains(byte)
 }

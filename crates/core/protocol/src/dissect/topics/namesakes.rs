@@ -161,8 +161,8 @@ impl Namesakes {
     pub(super) fn pass_to(&mut self, generation: u32, from: Dated) {
         let former = self.current();
         let is_open = |topic: &&Generation| !topic.is_outdated && topic.deleted.is_none();
-        let dissenters = self.get(former).filter(is_open).map(|topic| topic.listed_by).unwrap_or_default();
-        let dissenters = dissenters.without(self.get(generation).map(|topic| topic.listed_by).unwrap_or_default());
+        let dissenters = self.get(former).filter(is_open).map_or_default(|topic| topic.listed_by);
+        let dissenters = dissenters.without(self.get(generation).map_or_default(|topic| topic.listed_by));
         self.note_replaced(former, from.since);
         if let Some(topic) = self.get_mut(generation) {
             topic.predecessor.get_or_insert((former, from.since));
@@ -195,7 +195,7 @@ impl Namesakes {
 
     /// Moves the id of the current generation to a new one, and returns that. Messages with the name haven't meant that id.
     pub(super) fn vacate(&mut self) -> u32 {
-        let former = self.get_mut(self.current()).map(std::mem::take).unwrap_or_default();
+        let former = self.get_mut(self.current()).map_or_default(std::mem::take);
         self.generations.push(former);
         self.generations.len() as u32 - 1
     }

@@ -129,7 +129,7 @@ impl Table {
     pub(super) fn generation(&self, name: Scoped<'_>, time: Time, broker: Option<SocketAddr>, version: u64) -> u32 {
         let server = || {
             let number = self.listing_servers.iter().position(|known| Some(*known) == broker);
-            number.map(Servers::one).unwrap_or_default()
+            number.map_or_default(Servers::one)
         };
         self.namesakes(name).map_or(0, |topics| topics.at(time, version, server))
     }

@@ -130,10 +130,10 @@ fn names_seeded_mistakes_and_accepts_valid_batches() {
         // A changed byte has no cause.
         let (mut damaged, at) = (valid.clone(), rng.usize(21..valid.len()));
         damaged[at] ^= rng.u8(1..);
-        assert!(matches!(&*texts(&damaged, carrier), [text] if !text.contains("because")));
+        std::assert_matches!(&*texts(&damaged, carrier), [text] if !text.contains("because"));
         BatchInfo::repair_checksum(&mut damaged);
         assert!(validate(&damaged, carrier).flaws.iter().all(|flaw| flaw.bytes.end <= damaged.len()));
-        assert!(texts(&valid[..rng.usize(..valid.len())], FETCH).is_empty());
+        assert_eq!(texts(&valid[..rng.usize(..valid.len())], FETCH), [""; 0]);
     }
 }
 
@@ -239,8 +239,8 @@ fn checks_markers() {
         RecordBatch { attributes, producer_id: 1, ..RecordBatch::new(0, 0, vec![record]) }.encode()
     };
     let (commit, epoch) = (Some(&[0, 0, 0, 1][..]), Some(&[0; 6][..]));
-    assert!(texts(&marker(0x30, commit, epoch), FETCH).is_empty());
-    assert!(texts(&marker(0x20, Some(&[0, 0, 0, 2]), None), FETCH).is_empty());
+    assert_eq!(texts(&marker(0x30, commit, epoch), FETCH), [""; 0]);
+    assert_eq!(texts(&marker(0x20, Some(&[0, 0, 0, 2]), None), FETCH), [""; 0]);
     has(&marker(0x30, commit, None), FETCH, "marker", 70..71, "value of its transaction marker is null");
     has(&marker(0x30, commit, Some(&[0; 2])), FETCH, "marker", 70..71, "has 2 B");
     has(&marker(0x30, None, epoch), FETCH, "marker", 65..66, "key of its control record is null");
@@ -255,7 +255,7 @@ fn checks_legacy_messages() {
     let wrapper = LegacyMessage::gzip(6, &[message(0, Some(1)), message(1, Some(1))]);
     assert!(texts(&wrapper.encode(), OLD_PRODUCE).is_empty() && texts(&wrapper.encode(), Carrier::Fetch(2)).is_empty());
     let unnumbered = LegacyMessage::gzip(0, &[message(0, Some(1)), message(0, Some(1))]).encode();
-    assert!(texts(&unnumbered, OLD_PRODUCE).is_empty());
+    assert_eq!(texts(&unnumbered, OLD_PRODUCE), [""; 0]);
     let mut crc = message(0, None).encode();
     let other = crc32c::crc32c(&crc[16..]);
     crc[12..16].copy_from_slice(&other.to_be_bytes());
@@ -269,7 +269,7 @@ fn checks_legacy_messages() {
         (LegacyMessage::gzip(0, &[message(0, None), message(1, None)]).encode(), FETCH, "its last inner message"),
         (LegacyMessage::gzip(0, &[]).encode(), OLD_PRODUCE, "whole messages"),
     ] {
-        assert!(matches!(&*texts(&records, carrier), [it] if it.contains(text)), "{:?}", texts(&records, carrier));
+        std::assert_matches!(&*texts(&records, carrier), [it] if it.contains(text), "{:?}", texts(&records, carrier));
     }
 }
 

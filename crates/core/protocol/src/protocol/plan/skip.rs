@@ -26,7 +26,7 @@ pub enum Skip {
 
 /// Encoding of a length or count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[allow(missing_docs, reason = "named as in Kafka's protocol guide")]
+#[expect(missing_docs, reason = "named as in Kafka's protocol guide")]
 pub enum LengthType {
     Int16,
     Int32,

@@ -82,7 +82,7 @@ impl Encoding {
 
 /// What a struct stands for. Most forms are the messages of `google.protobuf` that JSON writes in a special way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-#[allow(missing_docs, reason = "named after the messages")]
+#[expect(missing_docs, reason = "named after the messages")]
 pub enum Form {
     #[default]
     Plain,
@@ -125,7 +125,7 @@ impl Symbols {
 
 /// The branches of a union. Each is the field or element that has the union, with the type of the branch.
 #[derive(Debug)]
-#[allow(missing_docs, reason = "by the kind of member")]
+#[expect(missing_docs, reason = "by the kind of member")]
 pub enum Union {
     Fields(Box<[Field]>),
     Elements(Box<[Element]>),
@@ -432,7 +432,7 @@ impl ValuePlanBuilder {
                 format!("[]{}", self.plan.block_element(index).name)
             }
             Type::Value(Encoding::Symbol | Encoding::Enum, _, index) => {
-                self.types.symbols.get(index as usize).map(|symbols| short(&symbols.name)).unwrap_or_default()
+                self.types.symbols.get(index as usize).map_or_default(|symbols| short(&symbols.name))
             }
             _ => ty.as_str().to_owned(),
         }

@@ -19,7 +19,6 @@ pub(crate) struct Schema {
 
 /// A type, or the definition of a named one.
 #[derive(Debug)]
-#[allow(missing_docs, reason = "named as in the specification")]
 pub(crate) enum Type {
     Primitive(Primitive, Logical),
     /// A number or bytes with a meaning that only Kafka Connect defines.
@@ -82,7 +81,6 @@ pub(crate) struct Field {
 
 /// A type without a definition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[allow(missing_docs, reason = "named as in the specification")]
 pub(crate) enum Primitive {
     Null,
     Boolean,

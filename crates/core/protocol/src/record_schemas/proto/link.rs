@@ -28,7 +28,7 @@ pub(super) fn link(units: &[Unit]) -> Result<Definitions, String> {
         linker.add_fields(file)?;
     }
     let indexed = indexed_unit(units)?;
-    linker.out.top = files.into_iter().find(|file| file.index == indexed).map(|file| file.top).unwrap_or_default();
+    linker.out.top = files.into_iter().find(|file| file.index == indexed).map_or_default(|file| file.top);
     Ok(linker.out)
 }
 

@@ -47,7 +47,7 @@ fn fields(all: &Definitions, name: &str) -> Vec<String> {
             scalar => format!("{scalar:?}"),
         };
         let marks = [if field.is_repeated { "*" } else { "" }, if field.has_presence { "?" } else { "" }].concat();
-        let oneof = field.oneof.map(|index| format!(" in {index}")).unwrap_or_default();
+        let oneof = field.oneof.map_or_default(|index| format!(" in {index}"));
         format!("{} {} {ty}{marks}{oneof}", field.number, field.name)
     };
     message(all, name).fields.iter().map(describe).collect()

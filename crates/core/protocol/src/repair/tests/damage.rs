@@ -27,7 +27,7 @@ fn repairs_of_random_damage_fit_and_are_printable() {
         let Some(diagnosis) = Repairer::default().diagnose(DecodeOptions::new(&catalog), &layout, frame) else {
             continue;
         };
-        assert!(diagnosis.lines(frame).iter().all(|line| kafkascope_base::text::is_printable_ascii(line)));
+        assert!(diagnosis.lines(frame).iter().all(kafkascope_base::text::is_printable_ascii));
         for repair in &diagnosis.repairs {
             let (layout, frame) = repair.apply(&catalog, &layout, frame).unwrap();
             assert!(fits(&layout, &frame), "{}", repair.text());

@@ -204,7 +204,7 @@ fn a_row_of_hidden_bytes_is_no_excerpt() {
     let repair = diagnosis.repairs.iter().find(|repair| repair.mistakes[0].span.start > 96);
     assert!(repair.is_some(), "{}", diagnosis.text());
     assert_eq!(diagnosis.excerpt(repair, (&frame, true), true).len(), 2);
-    assert!(diagnosis.excerpt(repair, (&frame, true), false).is_empty());
+    assert_eq!(diagnosis.excerpt(repair, (&frame, true), false), [""; 0]);
 }
 
 /// As Sarama's mock broker wrote it.

@@ -134,7 +134,7 @@ impl<'p, T: Clone> Route<'p, T> {
         let own = scope.and_then(|scope| selection.scope(scope));
         let stop = |field: &'p Field, distance| {
             let selected = own.and_then(|own| own.fields.iter().find(|selected| std::ptr::eq(selected.field, field)));
-            let targets = selected.map(|selected| selected.targets.as_slice().into()).unwrap_or_default();
+            let targets = selected.map_or_default(|selected| selected.targets.as_slice().into());
             Stop { distance, field, targets, kind: Kind::new(selection, field, selected, depth) }
         };
         let (mut stops, mut distance) = (Vec::new(), 0);
@@ -176,7 +176,7 @@ impl<'p, T: Clone> Kind<'p, T> {
             let scope = selected.and_then(|selected| selected.inner);
             Some(Box::new(Route::new(selection, structure, scope, depth + 1)))
         };
-        let element_targets = selected.map(|selected| selected.element_targets.as_slice()).unwrap_or_default();
+        let element_targets = selected.map_or_default(|selected| selected.element_targets.as_slice());
         match (field.ty, field.role) {
             (Type::Struct(id), _) => route(id).map_or(Self::Refused, Self::Struct),
             (Type::Array(id) | Type::CompactArray(id), _) => match plan.element(id) {
@@ -262,7 +262,7 @@ impl<'p, T> Route<'p, T> {
     }
 }
 
-#[allow(clippy::inline_always, reason = "a call would take longer than reading a value")]
+#[expect(clippy::inline_always, reason = "a call would take longer than reading a value")]
 impl<'p, T> Stop<'p, T> {
     #[inline(always)]
     fn read<'b, C: FieldConsumer<'p, T>>(&self, input: &'b [u8], pass: &mut Pass<'_, 'p, C>) -> Option<&'b [u8]> {
@@ -362,7 +362,7 @@ impl<'p, C> Pass<'_, 'p, C> {
     }
 
     /// Passes on a value. `from` and `to` are the rest of the input before and after it.
-    #[allow(clippy::inline_always, reason = "mostly, there are no targets")]
+    #[expect(clippy::inline_always, reason = "mostly, there are no targets")]
     #[inline(always)]
     fn emit<T>(&mut self, targets: &[T], member: Member<'p>, value: FieldValue<'_>, (from, to): (&[u8], &[u8]))
     where

@@ -188,7 +188,7 @@ fn compression_bomb() {
     let (tree, _) = support::tree(&catalog, &layout, &frame);
     assert!(tree.buffers()[0].len() <= 64 << 20, "{}", tree.buffers()[0].len());
     let kinds: Vec<FaultKind> = tree.faults().iter().map(|fault| fault.kind).collect();
-    assert!(matches!(kinds[..], [FaultKind::Inflate { .. }]), "{kinds:?}");
+    std::assert_matches!(kinds[..], [FaultKind::Inflate { .. }], "{kinds:?}");
     let undecoded = tree.nodes().iter().filter(|node| matches!(node.kind, NodeKind::Part(Part::Undecoded(_)))).count();
     assert_eq!(undecoded, 1);
 }

@@ -104,7 +104,7 @@ fn records_truncated_at_every_byte() {
             assert_eq!(partial.map_or(0, |node| node.span.len as usize), length % batch.len(), "{name}");
             assert_eq!(count_batches(&tree), length / batch.len(), "{name}");
             let (_, faults) = json(&catalog, &layout, &frame);
-            assert!(faults.is_empty());
+            std::assert_matches!(faults[..], []);
         }
     }
 }

@@ -112,7 +112,7 @@ pub(crate) fn check(tree: &Tree<'_>, frame: &[u8]) {
             inflated += 1;
             assert_eq!((scope.buffer, scope.size as usize), (inflated, lengths[buffer]), "{scope:?}");
             let compressed = nodes[..index].iter().rev().find(|node| node.is_leaf()).unwrap();
-            assert!(matches!(compressed.kind, NodeKind::Part(Part::Compressed(codec)) if codec == scope.codec));
+            std::assert_matches!(compressed.kind, NodeKind::Part(Part::Compressed(codec)) if codec == scope.codec);
             // In old messages, the value starts with its length.
             assert!([0, 4].contains(&(compressed.span.len - scope.compressed)), "{scope:?} {compressed:?}");
         } else if !matches!(node.kind, NodeKind::Fault(_)) {

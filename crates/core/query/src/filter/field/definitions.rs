@@ -7,7 +7,7 @@
 //! has of a field of messages.
 //!
 //! After `---` come the fields that only batches, records or leaves have, each with its name, type, help and getter.
-#![allow(
+#![expect(
     clippy::redundant_closure_for_method_calls,
     reason = "a method of `Message` is not generic over its lifetimes"
 )]

@@ -101,7 +101,7 @@ pub enum EnvelopeValue<'v> {
 
 impl EnvelopeGetter {
     /// The value of a message. Of several, it is the one that the message is counted for.
-    #[allow(clippy::inline_always, reason = "it lets the compiler merge this match with that of the caller")]
+    #[expect(clippy::inline_always, reason = "it lets the compiler merge this match with that of the caller")]
     #[inline(always)]
     pub fn value<'v>(
         self,

@@ -52,7 +52,7 @@ macro_rules! fields {
     ) => {
         /// A property of messages, or of another kind of rows.
         #[derive(Debug, Clone, PartialEq, Eq)]
-        #[allow(clippy::doc_markdown, reason = "these texts are the help")]
+        #[expect(clippy::doc_markdown, reason = "these texts are the help")]
         pub enum Field {
             $($(#[doc = $about] $variant,)*)*
             $($(#[doc = $part_about] $part,)*)*

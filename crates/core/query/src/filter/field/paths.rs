@@ -264,7 +264,7 @@ pub(in crate::filter) fn is_ambiguous(path: &JsonPath, catalog: &Catalog) -> boo
 
 /// Whether a path can lead to a field of `secrets.tsv`, or to a part of a record that is named like a secret.
 pub(in crate::filter) fn may_hold_secret(path: &JsonPath, catalog: &Catalog) -> bool {
-    let in_record = record::split_path(path).map(|(_, names)| names).unwrap_or_default();
+    let in_record = record::split_path(path).map_or_default(|(_, names)| names);
     if catalog.is_sensitive(in_record.join(".").as_bytes()) {
         return true;
     }

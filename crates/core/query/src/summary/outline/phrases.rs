@@ -10,7 +10,7 @@ use crate::summary::sense::Sense;
 
 /// What a message says. All texts are safe to print.
 #[derive(Debug, Clone, Default)]
-#[allow(clippy::struct_excessive_bools, reason = "they are independent")]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Outline {
     pub phrases: Vec<Phrase>,
     /// How far the logs of the partitions in a Fetch response reach.

@@ -137,7 +137,7 @@ impl Input {
 
     /// Returns the next packet with its corrected time, or None at the end. Its number follows `previous`, that of the
     /// last packet of any capture, and skips as many numbers as it does in its own capture.
-    #[allow(clippy::inline_always, reason = "a packet would be copied at each call")]
+    #[expect(clippy::inline_always, reason = "a packet would be copied at each call")]
     #[inline(always)]
     pub(super) fn next(&mut self, previous: u64) -> Result<Option<Packet<'_>>, Damage> {
         if self.stage == Stage::Ended {

@@ -1,5 +1,3 @@
-#![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "a test fails by panicking")]
-
 use std::io::Write;
 
 use super::super::{CaptureError, Captures, OpenError, Reread};
@@ -115,7 +113,7 @@ fn finds_most_packets_before_damage_in_gzip() {
     bytes.extend([0x07; 64]);
     let (packets, error) = read(bytes, Reread::No).unwrap();
     assert!(error.unwrap().to_string().contains("the gzip data is damaged"));
-    assert!(packets[..] == expected[..packets.len()]);
+    assert_eq!(packets[..], expected[..packets.len()]);
     let complete = (100_000 - 24) / 116;
     assert!(packets.len() >= complete - MAX_READ.div_ceil(116), "{} of {complete}", packets.len());
 }

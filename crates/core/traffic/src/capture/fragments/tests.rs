@@ -1,5 +1,3 @@
-#![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "a test fails by panicking")]
-
 use super::*;
 
 fn ip(host: u8, payload: &[u8]) -> Ip<'_> {

@@ -42,7 +42,7 @@ fn reads_snoop() {
         while reader.next().unwrap().is_some() {}
         assert_eq!(reader.drops(), 12);
         let error = read_all(&file.bytes[..file.bytes.len() - 5]).1.unwrap();
-        assert!(matches!(error, CaptureError::Truncated { packet: 3, .. }), "{error}");
+        std::assert_matches!(error, CaptureError::Truncated { packet: 3, .. }, "{error}");
     }
     let error = read_all(&SnoopFile::new(8).bytes[..]).1.unwrap();
     assert!(error.is_unreadable());
@@ -86,7 +86,7 @@ fn names_formats_without_magic_number() {
     assert!(error.is_unreadable());
     assert_eq!(error.to_string(), "ERF files aren't supported; convert with: editcap -F pcap -T ether IN OUT");
     let error = read_all(&record(1_700_000_000)[..]).1.unwrap();
-    assert!(matches!(error, CaptureError::UnknownFormat), "{error}");
+    std::assert_matches!(error, CaptureError::UnknownFormat, "{error}");
     // A buffer header of 72 bytes, then the marker of a system event (32 or 64 bits).
     for bits in [1, 2] {
         let trace = [&[0, 0, 1, 0][..], &[0x11; 68], &[2, 0, bits, 0xc0], &[0; 100]].concat();

@@ -116,7 +116,7 @@ impl KafkaConnection {
                 layout: &fit.layout,
                 frame: frame.bytes,
                 broker: self.connection.sender(self.client.opposite()),
-                connection: Some(self.connection.id).filter(|_| !shared.only_learns_names),
+                connection: (!shared.only_learns_names).then_some(self.connection.id),
                 notes_use: shared.history.is_none(),
             };
             shared.fetch_sessions.request(fetch, &shared.topics, &mut shared.picker)

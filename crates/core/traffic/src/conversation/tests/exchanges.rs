@@ -50,7 +50,7 @@ fn a_response_that_was_left_out_is_not_missing() {
     }
     // Their requests were left out too.
     responses(&mut connection, 7..=9);
-    assert!(matches!(connection.close(Close::Finished).1.unanswered[..], [(2, Unanswered::NotCaptured, _)]));
+    std::assert_matches!(connection.close(Close::Finished).1.unanswered[..], [(2, Unanswered::NotCaptured, _)]);
 }
 
 #[test]

@@ -1,5 +1,5 @@
 //! Whether a segment with the endpoints of a connection belongs to it.
-#![allow(clippy::inline_always, reason = "called for each packet, but also from rare paths")]
+#![expect(clippy::inline_always, reason = "called for each packet, but also from rare paths")]
 
 use super::{Endpoint, Flow, Reset};
 use crate::capture::{Network, Packet, Segment, TcpOutline};

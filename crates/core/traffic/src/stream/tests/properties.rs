@@ -29,7 +29,7 @@ impl StreamSink for Collector {
     fn data(&mut self, _: &Connection, direction: Direction, bytes: &[u8], origin: Origin) {
         let stream = self.streams.entry(direction).or_default();
         assert_eq!(stream.len() as u64, origin.offset);
-        assert!(!bytes.is_empty());
+        assert_ne!(bytes, b"");
         stream.extend(bytes);
         self.places.push((origin.place, bytes.len()));
         let origins = self.origins.entry(direction).or_default();
@@ -201,7 +201,7 @@ impl StreamSink for Rules {
     fn data(&mut self, connection: &Connection, direction: Direction, bytes: &[u8], origin: Origin) {
         let offset = self.open.get_mut(&connection.id).unwrap().entry(direction).or_default();
         assert_eq!(*offset, origin.offset);
-        assert!(!bytes.is_empty());
+        assert_ne!(bytes, b"");
         *offset += bytes.len() as u64;
     }
 

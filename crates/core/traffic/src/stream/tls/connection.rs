@@ -44,7 +44,7 @@ pub(super) struct TlsConnection {
 
 /// What is known about the hello messages of a connection, and what was tried without them.
 #[derive(Default)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 struct Progress {
     is_1_2: bool,
     /// The capture has brought them along.

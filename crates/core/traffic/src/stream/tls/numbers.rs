@@ -39,7 +39,6 @@ pub(super) struct Gcm {
     hash: GHash,
 }
 
-#[allow(clippy::large_enum_variant, reason = "a search makes one for each key, and allocating would slow it down")]
 enum Aes {
     Short(Aes128),
     Long(Aes256),

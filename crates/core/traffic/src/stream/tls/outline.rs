@@ -261,7 +261,7 @@ impl State {
                     let rest = self.messages(is_client, &cleartext).len();
                     cleartext.drain(..cleartext.len() - rest);
                     self.handshake.is_incomplete |= rest > MAX_MESSAGE;
-                    self.stream(is_client).cleartext = Some(cleartext).filter(|_| rest <= MAX_MESSAGE)?;
+                    self.stream(is_client).cleartext = (rest <= MAX_MESSAGE).then_some(cleartext)?;
                 }
             }
         }

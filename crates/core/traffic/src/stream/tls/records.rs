@@ -15,7 +15,7 @@ const MAX_FAILURES: u8 = 32;
 ///
 /// When bytes are missing, it continues with the next record that authenticates. If a record doesn't although
 /// nothing is missing, or if the search takes too long, the rest of the stream is given up.
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(super) struct RecordReader {
     /// None if the key is unknown or the stream was given up.
     decryptor: Option<Decryptor>,

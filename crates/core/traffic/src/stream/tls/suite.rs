@@ -113,7 +113,7 @@ impl Hash {
 
 type Row = (u16, &'static str, Option<Protection>);
 
-#[allow(clippy::unnecessary_wraps, reason = "other suites in the table have None")]
+#[expect(clippy::unnecessary_wraps, reason = "other suites in the table have None")]
 const fn with(cipher: Cipher, hash: Hash) -> Option<Protection> {
     Some(Protection { cipher, hash })
 }

@@ -369,7 +369,7 @@ impl Sender {
         if let Some((_, sent)) = self.timed.take_if(|(end, _)| *end <= position) {
             let ((count, quickest), time) = (self.timings, mark.time.since(sent).max(0));
             self.timings = (count.saturating_add(1), if count == 0 { time } else { quickest.min(time) });
-            self.sent.quickest_acknowledgment = Some(self.timings.1).filter(|_| self.timings.0 >= MIN_TIMINGS);
+            self.sent.quickest_acknowledgment = (self.timings.0 >= MIN_TIMINGS).then_some(self.timings.1);
         }
         if let Some((size, _)) = self.largest.take_if(|(_, end)| *end <= position) {
             self.sent.largest_delivered = size;

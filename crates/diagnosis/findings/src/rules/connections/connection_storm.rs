@@ -110,8 +110,8 @@ mod tests {
     fn reports_many_short_connections() {
         let expected = "health opens one short-lived connection after another. It opened 30 connections in 2.9 s.";
         assert_eq!(connect(30, 100), [expected]);
-        assert!(connect(29, 100).is_empty());
-        assert!(connect(60, 500).is_empty());
+        assert_eq!(connect(29, 100), [""; 0]);
+        assert_eq!(connect(60, 500), [""; 0]);
     }
 
     #[test]
@@ -124,7 +124,7 @@ mod tests {
                 scenario.wait(100);
             }
             let storm = scenario.findings().into_iter().find(|finding| finding.info.name == "connection-storm");
-            assert!(matches!(&storm.unwrap().advice[..], [step] if step.contains(advice)), "{advice}");
+            std::assert_matches!(&storm.unwrap().advice[..], [step] if step.contains(advice), "{advice}");
         }
     }
 }

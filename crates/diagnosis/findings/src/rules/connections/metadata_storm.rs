@@ -61,7 +61,7 @@ mod tests {
         let expected = "catalog asks for metadata many times per second. In its longest burst, it asked for metadata \
                         50 times in 2.4 s.";
         assert_eq!(ask(51, 49), [expected]);
-        assert!(ask(50, 49).is_empty());
-        assert!(ask(100, 99).is_empty());
+        assert_eq!(ask(50, 49), [""; 0]);
+        assert_eq!(ask(100, 99), [""; 0]);
     }
 }

@@ -45,6 +45,6 @@ mod tests {
         let expected = "brokers 127.0.0.1:9092 and 127.0.0.1:9093 support different API versions. Broker \
                         127.0.0.1:9092 supports ListOffsets up to v10, and broker 127.0.0.1:9093 up to v11.";
         assert_eq!(summaries(&findings, "mixed-brokers"), [expected]);
-        assert!(summaries(&check_file("mixed-brokers.near.pcap"), "mixed-brokers").is_empty());
+        assert_eq!(summaries(&check_file("mixed-brokers.near.pcap"), "mixed-brokers"), [""; 0]);
     }
 }

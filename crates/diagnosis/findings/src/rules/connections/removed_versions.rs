@@ -22,8 +22,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             shown.truncate(SHOWN);
         }
         let more = unless_zero((removed.oldest.len() - shown.len()) as u64);
-        let [format_0_count, format_1_count] =
-            activity.consuming.as_ref().map(|pace| pace.ages.legacy).unwrap_or_default();
+        let [format_0_count, format_1_count] = activity.consuming.as_ref().map_or_default(|pace| pace.ages.legacy);
         let is_format_0 = format_0_count > 0;
         let is_format_1 = format_1_count > 0;
 

@@ -59,7 +59,7 @@ impl Identity {
 
 /// What the refusals of one case have in common. Without a code or a reason, the broker has only closed the connection.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 struct Failure {
     client: Instance,
     mechanism: Option<Symbol>,
@@ -314,7 +314,7 @@ mod tests {
         scenario.exchange(link, ApiKey::SASL_AUTHENTICATE, 1, &token, &[]);
         scenario.exchange(link, ApiKey::SASL_HANDSHAKE, 1, &plain, &[("errorCode", int(ILLEGAL_SASL_STATE))]);
         let findings = scenario.findings();
-        assert!(summaries(&findings, "sasl-mismatch").is_empty());
+        assert_eq!(summaries(&findings, "sasl-mismatch"), [""; 0]);
         let expected = "shop is refused when it tries to log in again on the same connection. The broker answered a \
                         second SaslHandshake for PLAIN with ILLEGAL_SASL_STATE.";
         assert_eq!(summaries(&findings, "sasl-failure"), [expected]);
@@ -393,7 +393,7 @@ mod tests {
         ] {
             let finding = refused(mechanism, first_token, &[message]);
             assert!(finding.summary.contains(without_request_id(message)), "{}", finding.summary);
-            assert!(matches!(&finding.advice[..], [step] if step.contains(advice)), "{:?}", finding.advice);
+            std::assert_matches!(&finding.advice[..], [step] if step.contains(advice), "{:?}", finding.advice);
         }
     }
 
@@ -454,7 +454,7 @@ mod tests {
             play(Side::Response),
             ["shop failed to log in with PLAIN. The broker closed the connection at its token."]
         );
-        assert!(play(Side::Request).is_empty());
+        assert_eq!(play(Side::Request), [""; 0]);
     }
 
     /// The KDC logged "Server not found in Kerberos database" for these six connections.

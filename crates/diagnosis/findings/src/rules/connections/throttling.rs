@@ -74,7 +74,7 @@ mod tests {
                 scenario.wait(2000);
             }
             let finding = scenario.findings().into_iter().find(|finding| finding.info.name == "throttling").unwrap();
-            assert!(matches!(&finding.advice[..], [step] if step.contains(quota)), "{:?}", finding.advice);
+            std::assert_matches!(&finding.advice[..], [step] if step.contains(quota), "{:?}", finding.advice);
         }
     }
 }

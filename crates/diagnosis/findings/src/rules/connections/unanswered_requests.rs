@@ -339,7 +339,7 @@ mod tests {
             scenario.wait(100);
         }
         let finding = scenario.findings().into_iter().find(|finding| finding.info.name == "unanswered-requests");
-        assert!(matches!(&finding.unwrap().advice[..], [step] if step.contains("the broker's log")));
+        std::assert_matches!(&finding.unwrap().advice[..], [step] if step.contains("the broker's log"));
     }
 
     #[test]
@@ -361,7 +361,7 @@ mod tests {
         let expected = "shop got no response to 3 requests. It had sent Metadata requests. The broker closed the \
                         connection instead of answering.";
         assert_eq!(close(ApiKey::METADATA, 7, Side::Response), [expected]);
-        assert!(close(ApiKey::METADATA, 7, Side::Request).is_empty());
-        assert!(close(ApiKey::FETCH, 11, Side::Response).is_empty());
+        assert_eq!(close(ApiKey::METADATA, 7, Side::Request), [""; 0]);
+        assert_eq!(close(ApiKey::FETCH, 11, Side::Response), [""; 0]);
     }
 }

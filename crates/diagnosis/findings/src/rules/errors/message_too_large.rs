@@ -109,6 +109,6 @@ mod tests {
 
     #[test]
     fn ignores_accepted_batches() {
-        assert!(summaries(&send(1, 0), "message-too-large").is_empty());
+        assert_eq!(summaries(&send(1, 0), "message-too-large"), [""; 0]);
     }
 }

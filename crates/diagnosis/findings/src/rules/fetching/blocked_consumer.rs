@@ -147,18 +147,18 @@ mod tests {
     #[test]
     fn lasts_while_the_partition_is_in_the_session() {
         assert!(blocked(|_| {})[0].starts_with("an open transaction in t[0] blocked billing for 20 s"));
-        assert!(blocked(|scenario| fetch(scenario, 0, "other", 9, &[])).is_empty());
-        assert!(
-            blocked(|scenario| fetch(scenario, 1, "other", 9, &[("forgottenTopicsData[0].topic", text("t"))]))
-                .is_empty()
+        assert_eq!(blocked(|scenario| fetch(scenario, 0, "other", 9, &[])), [""; 0]);
+        assert_eq!(
+            blocked(|scenario| fetch(scenario, 1, "other", 9, &[("forgottenTopicsData[0].topic", text("t"))])),
+            [""; 0]
         );
     }
 
     #[test]
     fn ends_when_the_partition_goes_to_another_member() {
         let other = Member { link: Link("invoices", 3, 1), id: "b" };
-        assert!(blocked(|scenario| other.join(scenario, 2, "range")).is_empty());
-        assert!(blocked(|scenario| OWNER.leave(scenario, "closed")).is_empty());
+        assert_eq!(blocked(|scenario| other.join(scenario, 2, "range")), [""; 0]);
+        assert_eq!(blocked(|scenario| OWNER.leave(scenario, "closed")), [""; 0]);
         let away = blocked(|scenario| {
             other.join(scenario, 2, "range");
             scenario.wait(30_000);
@@ -181,12 +181,12 @@ mod tests {
 
     #[test]
     fn a_pause_between_fetches_is_no_block() {
-        assert!(
+        assert_eq!(
             blocked(|scenario| {
                 scenario.wait(30_000);
                 fetch(scenario, 1, "t", 9, &[]);
-            })
-            .is_empty()
+            }),
+            [""; 0]
         );
     }
 }

@@ -131,8 +131,8 @@ mod tests {
         let expected = "group billing still uses the classic rebalance protocol. The broker and billing-1 both \
                         support the new consumer protocol (KIP-848).";
         assert_eq!(join("4.0.0", 1), [expected]);
-        assert!(join("3.9.1", 1).is_empty());
-        assert!(join("4.0.0", 0).is_empty());
+        assert_eq!(join("3.9.1", 1), [""; 0]);
+        assert_eq!(join("4.0.0", 0), [""; 0]);
     }
 
     #[test]

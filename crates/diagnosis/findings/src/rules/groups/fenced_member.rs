@@ -63,7 +63,7 @@ mod tests {
                         billing-1 at 10.0.0.200 and billing-2 at 10.0.0.200. The broker refused a consumer with \
                         that id.";
         assert_eq!(share_instance(FENCED_INSTANCE_ID), [expected]);
-        assert!(share_instance(0).is_empty());
+        assert_eq!(share_instance(0), [""; 0]);
     }
 
     #[test]

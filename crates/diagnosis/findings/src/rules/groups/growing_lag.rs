@@ -305,12 +305,12 @@ mod tests {
         let expected = "billing-1 is falling behind on topic orders. Its fetch lag in orders[0] grew from 99 to \
                         2130 offsets in 29 s.";
         assert_eq!(consume(30, false), [expected]);
-        assert!(consume(100, false).is_empty());
+        assert_eq!(consume(100, false), [""; 0]);
     }
 
     #[test]
     fn ignores_consumers_that_wait_for_transactions() {
-        assert!(consume(0, true).is_empty());
+        assert_eq!(consume(0, true), [""; 0]);
     }
 
     #[test]

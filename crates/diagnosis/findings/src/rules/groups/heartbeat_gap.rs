@@ -183,7 +183,7 @@ mod tests {
                         after 45 s (session.timeout.ms).";
         assert_eq!(summaries(&findings, "heartbeat-gap"), [expected]);
         assert_eq!(findings[0].severity, Severity::Warning);
-        assert!(summaries(&pause(25_000, 0), "heartbeat-gap").is_empty());
+        assert_eq!(summaries(&pause(25_000, 0), "heartbeat-gap"), [""; 0]);
     }
 
     #[test]

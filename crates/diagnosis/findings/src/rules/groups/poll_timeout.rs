@@ -155,7 +155,7 @@ mod tests {
         let expected = "billing-1 left group billing because it didn't call poll() in time. It left 3 times in 10 \
                         min and said that it hadn't polled for max.poll.interval.ms (5 min).";
         assert_eq!(leave("consumer poll timeout has expired."), [expected]);
-        assert!(leave("the consumer is being closed").is_empty());
+        assert_eq!(leave("the consumer is being closed"), [""; 0]);
     }
 
     /// Clients before KIP-800 don't give a reason.
@@ -212,7 +212,7 @@ mod tests {
                         Processing probably took longer than max.poll.interval.ms (5 min), since it had fetched \
                         nothing for about that long or longer.";
         assert_eq!(leave_silently(301_000, LINK), [expected]);
-        assert!(leave_silently(260_000, LINK).is_empty());
+        assert_eq!(leave_silently(260_000, LINK), [""; 0]);
         assert!(leave_silently(301_000, Link("billing-1", 3, 1)).is_empty(), "a restart");
     }
 }

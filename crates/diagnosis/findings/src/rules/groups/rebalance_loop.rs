@@ -114,7 +114,7 @@ mod tests {
             STABLE.join(&mut scenario, 5, "range");
             newer.beat(&mut scenario, 6, Ok(6));
         }
-        assert!(summaries(&scenario.findings(), "rebalance-loop").is_empty());
+        assert_eq!(summaries(&scenario.findings(), "rebalance-loop"), [""; 0]);
     }
 
     #[test]

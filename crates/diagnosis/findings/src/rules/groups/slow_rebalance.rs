@@ -116,7 +116,7 @@ mod tests {
         let expected = "billing-1 held up a rebalance of group billing for 48 s. The other members had to wait \
                         until it rejoined or left.";
         assert_eq!(wait(48, Some(BUSY)), [expected]);
-        assert!(wait(9, Some(BUSY)).is_empty());
+        assert_eq!(wait(9, Some(BUSY)), [""; 0]);
     }
 
     #[test]
@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn ignores_consumers_that_start() {
-        assert!(wait(48, Some(Member { link: Link("billing-3", 3, 1), id: "c" })).is_empty());
+        assert_eq!(wait(48, Some(Member { link: Link("billing-3", 3, 1), id: "c" })), [""; 0]);
     }
 
     #[test]

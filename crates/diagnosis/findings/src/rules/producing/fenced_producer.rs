@@ -120,6 +120,6 @@ mod tests {
 
     #[test]
     fn ignores_successors_of_closed_producers() {
-        assert!(fence(&[ONE, Link("two", 2, 1)], &[0]).is_empty());
+        assert_eq!(fence(&[ONE, Link("two", 2, 1)], &[0]), [""; 0]);
     }
 }

@@ -200,7 +200,7 @@ mod tests {
     #[test]
     fn a_retried_record_counts_once() {
         let errors = [REQUEST_TIMED_OUT, REQUEST_TIMED_OUT, 0];
-        assert!(findings(1000, &errors).is_empty());
+        assert_eq!(findings(1000, &errors), [""; 0]);
         let expected = "partition 0 got 75 % of the captured records for orders. It got 3000 of the 4000 records for \
                         the 3 partitions whose leaders are in the capture.";
         assert_eq!(findings(3000, &errors), [expected]);
@@ -208,7 +208,7 @@ mod tests {
 
     #[test]
     fn refused_records_make_no_partition_hot() {
-        assert!(findings(3000, &[MESSAGE_TOO_LARGE]).is_empty());
+        assert_eq!(findings(3000, &[MESSAGE_TOO_LARGE]), [""; 0]);
         let expected = "partition 1 got 100 % of the captured records for orders. It got 1000 of the 1000 records for \
                         the 3 partitions whose leaders are in the capture.";
         assert_eq!(findings(10, &[MESSAGE_TOO_LARGE]), [expected]);

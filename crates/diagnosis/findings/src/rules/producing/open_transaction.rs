@@ -103,13 +103,13 @@ mod tests {
         let expected = "ledger disconnected without ending its transaction. The transaction has been open for at least 1 s, \
                         under transactional id transfer.";
         assert_eq!(transaction(1, |scenario| scenario.close(LEDGER, Side::Request)), [expected]);
-        assert!(transaction(1, |scenario| scenario.close(LEDGER, Side::Response)).is_empty());
+        assert_eq!(transaction(1, |scenario| scenario.close(LEDGER, Side::Response)), [""; 0]);
     }
 
     #[test]
     fn ignores_short_transactions() {
-        assert!(transaction(9, commit).is_empty());
-        assert!(transaction(9, |_| {}).is_empty());
+        assert_eq!(transaction(9, commit), [""; 0]);
+        assert_eq!(transaction(9, |_| {}), [""; 0]);
     }
 
     /// Registers producer 7, which then writes with epoch 0.
@@ -130,7 +130,7 @@ mod tests {
     #[test]
     fn a_refused_request_begins_none() {
         assert_eq!(after_30_seconds(begin(60_000, 0)).len(), 1);
-        assert!(after_30_seconds(begin(60_000, INVALID_PRODUCER_EPOCH)).is_empty());
+        assert_eq!(after_30_seconds(begin(60_000, INVALID_PRODUCER_EPOCH)), [""; 0]);
     }
 
     #[test]
@@ -157,7 +157,7 @@ mod tests {
 
     #[test]
     fn is_not_assumed_to_outlast_its_timeout() {
-        assert!(after_30_seconds(begin(2500, 0)).is_empty());
+        assert_eq!(after_30_seconds(begin(2500, 0)), [""; 0]);
         let expected = "ledger kept a transaction open for at least 15 s. Its transactional id is transfer. The \
                         transaction outlasted its timeout of 15 s.";
         assert_eq!(after_30_seconds(begin(15_000, 0)), [expected]);

@@ -73,6 +73,6 @@ mod tests {
 
     #[test]
     fn ignores_consequences_of_other_errors() {
-        assert!(reject(&[NOT_LEADER_OR_FOLLOWER, OUT_OF_ORDER_SEQUENCE_NUMBER]).is_empty());
+        assert_eq!(reject(&[NOT_LEADER_OR_FOLLOWER, OUT_OF_ORDER_SEQUENCE_NUMBER]), [""; 0]);
     }
 }

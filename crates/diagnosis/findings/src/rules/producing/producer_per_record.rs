@@ -109,9 +109,9 @@ mod tests {
 
     #[test]
     fn ignores_producers_that_are_used_again_and_jobs() {
-        assert!(produce(9, 1, 100, false).is_empty());
-        assert!(produce(10, 2, 100, false).is_empty());
-        assert!(produce(20, 1, 60_000, false).is_empty());
-        assert!(produce(20, 1, 100, true).is_empty());
+        assert_eq!(produce(9, 1, 100, false), [""; 0]);
+        assert_eq!(produce(10, 2, 100, false), [""; 0]);
+        assert_eq!(produce(20, 1, 60_000, false), [""; 0]);
+        assert_eq!(produce(20, 1, 100, true), [""; 0]);
     }
 }

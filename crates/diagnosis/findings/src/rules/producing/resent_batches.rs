@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn ignores_restarts_and_errors() {
-        assert!(resend(30, Side::Response, None).is_empty());
-        assert!(resend(30, Side::Request, Some(NOT_LEADER_OR_FOLLOWER)).is_empty());
+        assert_eq!(resend(30, Side::Response, None), [""; 0]);
+        assert_eq!(resend(30, Side::Request, Some(NOT_LEADER_OR_FOLLOWER)), [""; 0]);
     }
 }

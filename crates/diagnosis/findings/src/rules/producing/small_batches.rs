@@ -56,13 +56,13 @@ mod tests {
         let expected = "shop sends many Produce requests with only one record. In 399 ms, it sent 200 requests to \
                         10.0.0.1:9092 with one record each.";
         assert_eq!(single, [expected]);
-        assert!(small.is_empty());
+        assert_eq!(small, [""; 0]);
     }
 
     #[test]
     fn reports_small_batches() {
         let [single, small] = produce(200, 2, 4);
-        assert!(single.is_empty());
+        assert_eq!(single, [""; 0]);
         // The header has 61 bytes, and each record 109.
         let expected = "shop sends many small batches. In 399 ms, it sent 200 requests to 10.0.0.1:9092. The average \
                         batch had 4.0 records and 497 bytes.";

@@ -65,7 +65,7 @@ mod tests {
     #[test]
     fn the_second_producer_must_also_keep_each_key_in_one_partition() {
         assert!(findings(&[1, 1])[0].contains("each producer kept every key in one partition"));
-        assert!(findings(&[1, 2]).is_empty());
-        assert!(findings(&[1, 0]).is_empty());
+        assert_eq!(findings(&[1, 2]), [""; 0]);
+        assert_eq!(findings(&[1, 0]), [""; 0]);
     }
 }

@@ -152,6 +152,6 @@ mod tests {
 
     #[test]
     fn ignores_short_elections() {
-        assert!(reject(6).is_empty());
+        assert_eq!(reject(6), [""; 0]);
     }
 }

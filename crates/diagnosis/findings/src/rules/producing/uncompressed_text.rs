@@ -122,7 +122,7 @@ mod tests {
 
     #[test]
     fn ignores_binary_and_compressed_data() {
-        assert!(produce(&[0, 200, b'a'], 0).is_empty());
-        assert!(produce(b"text", 2).is_empty());
+        assert_eq!(produce(&[0, 200, b'a'], 0), [""; 0]);
+        assert_eq!(produce(b"text", 2), [""; 0]);
     }
 }

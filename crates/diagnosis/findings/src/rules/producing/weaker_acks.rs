@@ -69,7 +69,7 @@ mod tests {
 
     #[test]
     fn ignores_topics_whose_producers_agree() {
-        assert!(produce([("gauges", "metrics", 1), ("payments", "ledger", -1)]).is_empty());
-        assert!(produce([("gauges", "metrics", 1), ("meters", "metrics", 0)]).is_empty());
+        assert_eq!(produce([("gauges", "metrics", 1), ("payments", "ledger", -1)]), [""; 0]);
+        assert_eq!(produce([("gauges", "metrics", 1), ("meters", "metrics", 0)]), [""; 0]);
     }
 }

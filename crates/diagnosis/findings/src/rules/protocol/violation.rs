@@ -72,7 +72,7 @@ pub(super) fn add<'c>(cx: &Context<'_>, cases: &'c mut Cases, broken: Broken<'_>
     if let Some(counterpart) = &violation.counterpart {
         case.compare_with(counterpart);
     }
-    let api_condition = api.map(|api| format!("api={} ", cx.api(api))).unwrap_or_default();
+    let api_condition = api.map_or_default(|api| format!("api={} ", cx.api(api)));
     case.filter(format!("{api_condition}type={}", sender.side().as_str()));
     match rule.harm {
         Harm::None => case.severity(Severity::Note),

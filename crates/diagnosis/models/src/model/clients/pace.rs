@@ -90,7 +90,7 @@ struct LastAnswered {
 
 /// What the offsets of a fetch show about the pace of its consumer.
 #[derive(Debug, Default)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(in crate::model) struct Served {
     /// Before the request, the broker had records that the consumer hadn't got.
     pub had_backlog: bool,

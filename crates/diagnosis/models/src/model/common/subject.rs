@@ -22,7 +22,7 @@ pub struct Subject {
     pub partition: Option<i64>,
 }
 
-#[allow(clippy::return_self_not_must_use, reason = "it is `Copy`, and nothing here has an effect")]
+#[expect(clippy::return_self_not_must_use, reason = "it is `Copy`, and nothing here has an effect")]
 impl Subject {
     /// The whole cluster. The methods below narrow it down.
     pub const ALL: Self =

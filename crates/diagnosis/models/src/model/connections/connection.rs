@@ -26,7 +26,7 @@ const MAX_CLOSE_DELAY: Duration = Duration::from_seconds(2);
 
 /// A connection, or an attempt to connect.
 #[derive(Debug)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Connection {
     /// `None` if the connection wasn't established.
     pub number: Option<u64>,
@@ -140,7 +140,7 @@ impl Connection {
     pub fn opened(&self) -> Time {
         match &self.transport {
             Some(transport) => transport.opened.time,
-            None => self.first.map(|first| first.time).unwrap_or_default(),
+            None => self.first.map_or_default(|first| first.time),
         }
     }
 

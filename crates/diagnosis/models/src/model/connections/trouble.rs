@@ -135,7 +135,9 @@ impl Trouble {
     }
 
     pub(super) fn add(&mut self, exchange: &Exchange<Observation<'_>>) {
-        if let Some(request) = exchange.request().filter(|_| exchange.outcome.is_lost()) {
+        if exchange.outcome.is_lost()
+            && let Some(request) = exchange.request()
+        {
             let lost =
                 LostRequest { request: request.reference(), version: request.version, is_removed: request.is_removed };
             self.first_lost.get_or_insert(lost);

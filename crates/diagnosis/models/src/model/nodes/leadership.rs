@@ -13,7 +13,7 @@ use crate::observation::{EventType, Instance, Led, Observation, PartitionChange,
 
 /// The latest state of a partition. Its changes are in the [`Timeline`].
 #[derive(Debug)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Leadership {
     leader: Option<i64>,
     /// A message has named the leader, or said that there is none.

@@ -44,7 +44,7 @@ type TransactionOffsets = IndexMap<(Symbol, Place), Commit, RandomState>;
 
 /// How far a group has got in a partition.
 #[derive(Debug, Default)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Committed {
     pub offset: Offset,
     /// The filter selects a message with one of its offsets.

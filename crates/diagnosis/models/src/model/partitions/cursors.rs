@@ -32,7 +32,7 @@ struct Polls {
 }
 
 #[derive(Debug, Clone, Copy)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Cursor {
     pub connection: u64,
     pub instance: Instance,

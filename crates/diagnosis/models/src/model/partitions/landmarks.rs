@@ -47,7 +47,7 @@ pub struct Contrast {
 impl Landmarks {
     pub(super) fn add(&mut self, response: &Observation<'_>, batches: &[Batch], fetch_offset: Offset) {
         let head = batches.iter().find(|batch| Offset::new(batch.end()) > fetch_offset).or(batches.first());
-        self.head = head.map(|batch| batch.shape).unwrap_or_default();
+        self.head = head.map_or_default(|batch| batch.shape);
         for batch in batches {
             let end = Offset::new(batch.end());
             if end <= self.end || batch.control.is_some() {

@@ -25,7 +25,7 @@ pub(crate) const MAX_REPLICATION: Duration = Duration::SECOND;
 const MAX_WATERMARK_AGE: Duration = Duration::from_seconds(5);
 
 #[derive(Debug, Default)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Partition {
     /// A selected message reads it, writes it or commits an offset.
     pub is_used: bool,

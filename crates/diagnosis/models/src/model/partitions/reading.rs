@@ -25,7 +25,7 @@ const MAX_PREFETCH_AGE: Duration = Duration::SECOND;
 const MIN_AGE_PER_WAIT: i64 = 10;
 
 #[derive(Debug, Default)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Reading {
     /// The offsets of the records for the application: without markers, and with `read_committed` without aborted
     /// records. The records of a compacted batch stand at its end.

@@ -150,7 +150,7 @@ fn distance(from: i64, to: i64) -> Option<i64> {
 impl Run {
     fn after(before: Option<Self>, append: &Append<'_, '_>, numbers: Numbers) -> Option<Self> {
         let (last, response) = append.acknowledged().zip(append.response)?;
-        let [first, second, third, fourth, _] = before.map(|run| run.checksums).unwrap_or_default();
+        let [first, second, third, fourth, _] = before.map_or_default(|run| run.checksums);
         let is_prompt = response.time - append.request.time < MIN_TIMEOUT && !response.has(Field::Error);
         Some(Self {
             next: numbers.sequence.saturating_add(append.records) % MODULUS,

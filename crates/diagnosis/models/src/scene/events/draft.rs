@@ -81,5 +81,5 @@ impl Draft<'_> {
 
 /// The words ` as alice`, or nothing if the user isn't known.
 pub(super) fn as_user(user: Option<Symbol>, names: &Symbols) -> String {
-    user.map(|user| format!(" as {}", names.text(user))).unwrap_or_default()
+    user.map_or_default(|user| format!(" as {}", names.text(user)))
 }

@@ -52,8 +52,8 @@ impl TimelineEvent {
             EventKind::Rebalance(_) => {
                 let Some(rebalance) = self.rebalance(&models.groups) else { return String::new() };
                 let group = names.quoted(rebalance.group);
-                let duration = rebalance.duration().map(|duration| format!(" in {duration}")).unwrap_or_default();
-                let cause = rebalance.cause().map(after).unwrap_or_default();
+                let duration = rebalance.duration().map_or_default(|duration| format!(" in {duration}"));
+                let cause = rebalance.cause().map_or_default(after);
                 format!("group {group} rebalanced to generation {}{duration}{cause}", rebalance.generation)
             }
             EventKind::Leader { before, after } => {
@@ -68,15 +68,14 @@ impl TimelineEvent {
                 format!("ISR {verb} from {before:?} to {after:?}")
             }
             EventKind::Abort => {
-                let id = self.subject.transaction.map(|id| names.quoted(id)).unwrap_or_default();
+                let id = self.subject.transaction.map_or_default(|id| names.quoted(id));
                 format!("the coordinator aborted a transaction of {id}")
             }
             EventKind::Command { summary, error, is_refused, connection, .. } => {
-                let api = self.message.key.map(|key| codes::api(catalog, key)).unwrap_or_default();
+                let api = self.message.key.map_or_default(|key| codes::api(catalog, key));
                 let user = models.connections.get(*connection).and_then(|connection| connection.user);
                 let part = if *is_refused { "" } else { " for a part of it" };
-                let error =
-                    error.map(|code| format!(", and got {}{part}", codes::name(catalog, code))).unwrap_or_default();
+                let error = error.map_or_default(|code| format!(", and got {}{part}", codes::name(catalog, code)));
                 format!("sent {api}{}: {summary}{error}", as_user(user, names))
             }
             EventKind::Change(_, text) => text.to_string(),

@@ -12,7 +12,7 @@ pub(super) fn hull((start, end): Period, (other_start, other_end): Period) -> Pe
 }
 
 /// A duration below a second counts as a second, so that a single burst has no enormous rate.
-#[allow(clippy::cast_precision_loss, reason = "rates are approximate")]
+#[expect(clippy::cast_precision_loss, reason = "rates are approximate")]
 pub(super) fn per_second(count: u64, duration: Duration) -> f64 {
     count as f64 * Duration::SECOND.nanoseconds() as f64 / duration.max(Duration::SECOND).nanoseconds() as f64
 }

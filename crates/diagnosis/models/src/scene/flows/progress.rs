@@ -16,7 +16,7 @@ use crate::scene::{Count, Description, Gap, Offsets, Reader};
 const OUTDATED: Duration = Duration::from_seconds(10);
 
 #[derive(Debug)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+#[expect(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Progress<'a> {
     pub place: Place,
     pub reader: &'a Reader<'a>,
@@ -126,7 +126,7 @@ impl<'a> Progress<'a> {
             may_have_other_holders: handed_on.is_some() || is_taken_over(description.models, reader),
             has_commit_beyond_log: has_commit_beyond_log(inflow, reader),
             fetches,
-            commits: reader.committed.map(|committed| commit_points(committed, inflow.partition)).unwrap_or_default(),
+            commits: reader.committed.map_or_default(|committed| commit_points(committed, inflow.partition)),
         }
     }
 
@@ -287,7 +287,7 @@ impl<'a> Progress<'a> {
                 }
                 responses
             }
-            Stage::Committed => self.reader.committed.map(|committed| committed.requests.clone()).unwrap_or_default(),
+            Stage::Committed => self.reader.committed.map_or_default(|committed| committed.requests.clone()),
         }
     }
 

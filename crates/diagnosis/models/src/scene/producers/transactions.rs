@@ -60,7 +60,7 @@ fn longest_of_id<'m>(
     // A transaction only counts as open for as long as the capture would have shown its end.
     let watched = id.watched(name, models);
     let open = if watched.is_some() { id.open_transaction() } else { None };
-    let now = watched.map(Watched::end).unwrap_or_default();
+    let now = watched.map_or_default(Watched::end);
 
     let abandoned = match open {
         Some(open) if id.is_disconnected() => models.coverage.client(open.instance),

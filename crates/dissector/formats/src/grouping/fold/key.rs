@@ -55,7 +55,7 @@ pub(super) enum Action {
 
 /// How an exchange or event ended.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[allow(clippy::struct_excessive_bools, reason = "they are independent")]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Outcome {
     pub(super) fate: Fate,
     /// A hash of the error codes, or of the words for an event.

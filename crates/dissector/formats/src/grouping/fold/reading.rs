@@ -154,7 +154,7 @@ impl<'p> Renderer<'p> for Reader<'_, 'p> {
     ) -> FaultSummary {
         let mut outline = self.outline(message);
         let faults = FaultSummary { faulty: outline.is_faulty && self.counts_faults, limited: false };
-        let client_id = message.client_id().map(|id| id.name(self.decoding.show_secrets)).unwrap_or_default();
+        let client_id = message.client_id().map_or_default(|id| id.name(self.decoding.show_secrets));
         let has_names = message.side() == Side::Request && message.names.hosts() > 0;
         let action = self.action(message);
         let said = Said {

@@ -284,7 +284,7 @@ fn may_change(points: &[Point]) -> bool {
 }
 
 /// The position that best separates small values from large ones, by their logarithms.
-#[allow(clippy::cast_precision_loss, reason = "the position needn't be exact")]
+#[expect(clippy::cast_precision_loss, reason = "the position needn't be exact")]
 fn likeliest_change(points: &[Point]) -> Option<usize> {
     let logarithm = |point: &Point| f64::from(point.value.max(1).ilog2());
     let total: f64 = points.iter().map(logarithm).sum();
@@ -396,8 +396,8 @@ mod tests {
         let level = |value: i64, count: i64| (0..count).map(move |step| value + value * (step % 3) / 4);
         assert_eq!(changes(level(100, 50).chain(level(900, 30))), [50]);
         assert_eq!(changes(level(100, 50).chain(level(900, 20)).chain(level(100, 60))), [50, 70]);
-        assert!(changes(level(100, 50).chain(level(250, 50))).is_empty());
-        assert!(changes((0..100).map(|step| if step % 2 == 0 { 1 } else { 5000 })).is_empty());
+        std::assert_matches!(changes(level(100, 50).chain(level(250, 50)))[..], []);
+        std::assert_matches!(changes((0..100).map(|step| if step % 2 == 0 { 1 } else { 5000 }))[..], []);
     }
 
     #[test]

@@ -161,7 +161,7 @@ mod tests {
         for layout in LAYOUTS.iter() {
             for pattern in &layout.topics {
                 if *pattern == "*" {
-                    assert!(matches!(layout.steps.last(), Some(Step::Field(_, Kind::Time | Kind::Start))));
+                    std::assert_matches!(layout.steps.last(), Some(Step::Field(_, Kind::Time | Kind::Start)));
                 } else {
                     let topic = pattern.replace('*', "x");
                     assert!(Candidates::may_be_named(topic.as_bytes()), "{pattern}");

@@ -49,7 +49,7 @@ fn producer(names: &Symbols, record: &BadRecord) -> String {
 fn detail(detail: &Detail) -> String {
     match detail {
         Detail::Misfit(misfit) => {
-            let schema = misfit.schema.as_ref().map(|name| format!("schema {name}, ")).unwrap_or_default();
+            let schema = misfit.schema.as_ref().map_or_default(|name| format!("schema {name}, "));
             let inflated = if misfit.is_inflated { "decompressed " } else { "" };
             let comma = if misfit.field.is_empty() { "" } else { ", " };
             format!("{schema}{inflated}byte {}{comma}{}: expected {}", misfit.byte, misfit.field, misfit.expected)

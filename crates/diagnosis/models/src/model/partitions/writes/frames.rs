@@ -97,7 +97,7 @@ impl Frames {
         let has_room = self.tracked_records.saturating_add(count) <= MAX_TRACKED_RECORDS;
         if has_room && let Some(frame) = self.get(attempt.request) {
             let batches = frame.get(attempt.bytes.start as usize..attempt.bytes.end as usize);
-            return batches.map(|batches| fingerprint::of_records(batches, count)).unwrap_or_default();
+            return batches.map_or_default(|batches| fingerprint::of_records(batches, count));
         }
         if !attempt.is_acknowledged() {
             self.is_limited = true;

@@ -171,7 +171,7 @@ fn sent_partitions(message: &Observation<'_>, version: i16, names: &Symbols) -> 
 
 fn partition_text(message: &Observation<'_>, position: u32, names: &Symbols) -> Option<String> {
     let NamedPartition { topic, number } = named_partitions(message).nth(position as usize)?;
-    let topic = topic.map(|topic| names.text(topic)).unwrap_or_default();
+    let topic = topic.map_or_default(|topic| names.text(topic));
     Some(format!("partition {number} of topic \"{topic}\""))
 }
 
