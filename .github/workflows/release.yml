@@ -28,7 +28,7 @@ jobs:
     outputs:
       version: ${{ steps.package.outputs.version }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
@@ -61,7 +61,7 @@ jobs:
       # One file serves all targets, so the tool is only built here.
       - name: Collect the licenses of the dependencies
         run: .ci/notices
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: notices
           if-no-files-found: error
@@ -85,15 +85,15 @@ jobs:
       SUFFIX: ${{ matrix.suffix }}
       VERSION: ${{ needs.check.outputs.version }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.15"
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
       # maturin and cargo-deb pack every file whose name starts with LICENSE.
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: notices
       # pyproject.toml leaves out libpcap, so Windows needs no Npcap SDK.
@@ -144,7 +144,7 @@ jobs:
             /usr/bin/kafkascope describe captures/tour.pcapng
             dpkg --listfiles kafkascope | grep LICENSE-THIRD-PARTY
           fi
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: packages-${{ matrix.target }}
           if-no-files-found: error
@@ -161,10 +161,10 @@ jobs:
       REPOSITORY_URL: ${{ github.server_url }}/${{ github.repository }}
       VERSION: ${{ needs.check.outputs.version }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           pattern: packages-*
           path: files
@@ -179,12 +179,12 @@ jobs:
         run: |
           .ci/formula "$REPOSITORY_URL" "$VERSION" files >kafkascope.rb
           ruby -wc kafkascope.rb
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: image
           if-no-files-found: error
           path: image
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: packages-homebrew
           if-no-files-found: error
@@ -199,7 +199,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           pattern: packages-*
           path: files
@@ -221,7 +221,7 @@ jobs:
     permissions:
       packages: write
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: image
           path: image
@@ -246,7 +246,7 @@ jobs:
       # PyPI trusts this workflow, so it needs no stored token.
       id-token: write
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           pattern: packages-*
           path: files
@@ -263,7 +263,7 @@ jobs:
     timeout-minutes: 300
     environment: release
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
