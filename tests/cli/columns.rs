@@ -165,7 +165,7 @@ fn groupings_count_the_records_that_have_each_value_of_a_column() {
 
 #[test]
 fn each_outcome_in_the_manual_can_be_asked_for() {
-    let manual = std::fs::read_to_string(kafkascope_testing::project_path("docs/formats.md")).unwrap();
+    let manual = std::fs::read_to_string(kafkascope_testing::project_path("docs/reference/formats.md")).unwrap();
     let sentence = manual.split_once("`outcome` is ").unwrap().1.split_once(" if ").unwrap().0;
     // It begins in the middle of its connections.
     let capture = "captures/topic-ids.pcap.gz";

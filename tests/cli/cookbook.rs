@@ -96,9 +96,12 @@ fn commands_print_what_the_documentation_says() {
 
 /// The README and the pages of the manual.
 fn pages() -> Vec<String> {
-    let names = fs::read_dir(project_path("docs")).unwrap().map(|entry| entry.unwrap().file_name());
-    let pages = names.filter(|name| Path::new(name).extension().is_some_and(|extension| extension == "md"));
-    pages.map(|name| format!("docs/{}", name.display())).chain(["README.md".to_owned()]).collect()
+    let pages_in = |folder: &'static str| {
+        let names = fs::read_dir(project_path(folder)).unwrap().map(|entry| entry.unwrap().file_name());
+        let pages = names.filter(|name| Path::new(name).extension().is_some_and(|extension| extension == "md"));
+        pages.map(move |name| format!("{folder}/{}", name.display()))
+    };
+    ["docs", "docs/reference"].into_iter().flat_map(pages_in).chain(["README.md".to_owned()]).collect()
 }
 
 /// The anchors that GitHub gives to the headings of a page.
@@ -124,12 +127,8 @@ fn links_lead_to_files_and_headings() {
         "benches/README.md",
         "examples/spark/README.md",
         "crates/diagnosis/findings/src/rules/README.md",
-        "crates/core/query/README.md",
-        "crates/dissector/formats/README.md",
         "crates/dissector/paste/README.md",
         "crates/diagnosis/models/README.md",
-        "crates/app/proxy/README.md",
-        "crates/app/report/README.md",
     ];
     let mut broken = Vec::new();
     for page in pages().into_iter().chain(others.map(str::to_owned)) {

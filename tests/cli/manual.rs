@@ -11,7 +11,7 @@ use crate::{stderr_of_usage_error, stdout};
 #[test]
 fn the_manual_page_has_the_exit_codes_and_variables_of_the_reference() {
     let page = stdout(&["man"]);
-    let reference = fs::read_to_string(project_path("docs/reference.md")).unwrap();
+    let reference = fs::read_to_string(project_path("docs/reference/commands.md")).unwrap();
     for (heading, section) in [("## Exit codes", "EXIT STATUS"), ("### Environment variables", "ENVIRONMENT")] {
         let (_, table) = reference.split_once(heading).unwrap();
         let rows = table.lines().skip_while(|line| !line.starts_with("| ---")).skip(1);

@@ -465,13 +465,13 @@ fn the_manual_has_its_names_from_the_table_of_fields() {
             format!("| {} | {} |\n", quoted(&mut [info.name].into_iter().chain(of_forms)), info.about)
         })
     };
-    assert_table("docs/filter.md", "| field | value |", lines(&[RowKind::Messages]));
-    assert_table("docs/formats.md", "| field of an exchange | value |", lines(&[RowKind::Exchanges]));
-    assert_table("docs/formats.md", "| field of a batch | value |", lines(&[RowKind::Batches]));
-    assert_table("docs/formats.md", "| field of a record | value |", lines(&[RowKind::Records]));
-    assert_table("docs/formats.md", "| field of a leaf | value |", lines(&[RowKind::Fields]));
+    assert_table("docs/reference/fields.md", "| field | value |", lines(&[RowKind::Messages]));
+    assert_table("docs/reference/formats.md", "| field of an exchange | value |", lines(&[RowKind::Exchanges]));
+    assert_table("docs/reference/formats.md", "| field of a batch | value |", lines(&[RowKind::Batches]));
+    assert_table("docs/reference/formats.md", "| field of a record | value |", lines(&[RowKind::Records]));
+    assert_table("docs/reference/formats.md", "| field of a leaf | value |", lines(&[RowKind::Fields]));
 
     let tables = Table::value_variants().iter();
     let tables = tables.map(|table| format!("| {} | {} |\n", table.rows().name(), quoted(&mut table.column_names())));
-    assert_table("docs/formats.md", "| table | columns |", tables);
+    assert_table("docs/reference/formats.md", "| table | columns |", tables);
 }

@@ -221,7 +221,7 @@ fn tables_of_exchanges_combine_both_messages() {
 
 #[test]
 fn all_columns_are_documented() {
-    let page = fs::read_to_string(project_path("docs/formats.md")).unwrap();
+    let page = fs::read_to_string(project_path("docs/reference/formats.md")).unwrap();
     let path = project_path("captures/44-java-txn.pcap");
     for name in &table_names() {
         for column in table(&path, name).first().unwrap().as_object().unwrap().keys() {

@@ -126,7 +126,7 @@ fn snap_length_causes_gaps() {
     assert_eq!(truncated, [None, Some(392 - 62), None, Some(69 - 62)]);
 }
 
-/// As documented in docs/formats.md, leaves cover every captured byte of the frame and of decompressed buffers exactly
+/// As documented in docs/reference/formats.md, leaves cover every captured byte of the frame and of decompressed buffers exactly
 /// once.
 #[test]
 fn json_trees_cover_every_byte() {

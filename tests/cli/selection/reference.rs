@@ -1,5 +1,5 @@
-//! What a filter selects, computed from `docs/filter.md` and `crates/core/query/README.md` alone. It follows the steps
-//! of "The exact rule" literally and slowly, so that it doesn't share the mistakes of the program.
+//! What a filter selects, computed from `docs/filter.md` and `docs/reference/filter-details.md` alone.
+//! It follows the steps of "The exact rule" literally and slowly, so that it doesn't share the program's mistakes.
 
 use std::collections::{BTreeMap, BTreeSet};
 

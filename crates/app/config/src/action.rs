@@ -1,7 +1,7 @@
 //! Actions that keys can be bound to. One table has their keys, their names in the settings, and their help.
 //!
 //! To add an action, add it to [`Action`] and [`TOPICS`], and run it in `App::act` (`app.rs`). The help then lists it,
-//! and `KAFKASCOPE_BLESS=1 cargo test` adds it to the table in `docs/tui.md`.
+//! and `KAFKASCOPE_BLESS=1 cargo test` adds it to the table in `docs/reference/keys.md`.
 
 /// Something that a key does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -137,7 +137,7 @@ fn only_default_file_may_be_missing() {
 
 #[test]
 fn documentation_has_all_settings() {
-    let path = kafkascope_testing::project_path("docs/reference.md");
+    let path = kafkascope_testing::project_path("docs/reference/commands.md");
     let text = fs::read_to_string(path).unwrap();
     let (_, rest) = text.split_once("```toml\n").unwrap();
     let (example, _) = rest.split_once("```").unwrap();
@@ -154,7 +154,7 @@ fn documentation_has_all_settings() {
 #[test]
 fn documentation_has_all_keys() {
     const HEADER: &str = "| keys | name | effect |\n| --- | --- | --- |\n";
-    let path = kafkascope_testing::project_path("docs/tui.md");
+    let path = kafkascope_testing::project_path("docs/reference/keys.md");
     let page = fs::read_to_string(&path).unwrap();
     let (text, _) = page.split_once(HEADER).unwrap();
 

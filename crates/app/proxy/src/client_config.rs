@@ -179,7 +179,7 @@ fn check_mechanism(properties: &Properties) -> Result<(), SettingsError> {
     };
     Err(format!(
         "{subject} binds the login to the broker's host name, so it fails through a proxy; \
-         capture the traffic and use a key log instead (docs/capture.md)"
+         capture the traffic and use a key log instead (docs/tls.md)"
     )
     .into())
 }

@@ -1,7 +1,7 @@
 //! The filter language: selects messages by their properties and contents.
 //!
-//! docs/filter.md and this crate's README define what a filter selects, and tests/cli/selection/reference.rs says the
-//! same in plain code.
+//! docs/filter.md and docs/reference/filter-details.md define what a filter selects.
+//! tests/cli/selection/reference.rs says the same in plain code.
 //!
 //! A [`Filter`] is an expression over conditions such as `latency > 100ms`. Their results are sets, so that they can be
 //! evaluated in stages, and on several threads. [`Filter::matches`] decides on these sets and, where conditions have to

@@ -177,7 +177,7 @@ fn errors_name_their_cause() {
         ("security.protocol=TLS", "security.protocol must be"),
         ("bootstrap.servers=a:b", "bootstrap.servers: invalid address 'a:b'"),
         ("security.protocol=SASL_SSL", "its default GSSAPI binds the login"),
-        ("security.protocol=SASL_SSL|sasl.mechanism=AWS_MSK_IAM", "docs/capture.md"),
+        ("security.protocol=SASL_SSL|sasl.mechanism=AWS_MSK_IAM", "docs/tls.md"),
         ("security.protocol=sasl_plaintext|sasl.mechanisms=gssapi", "sasl.mechanisms: gssapi binds"),
         ("ssl.ca.location=missing.pem", "ssl.ca.location (missing.pem): "),
         ("ssl.ca.location=client.key", "no certificate found"),

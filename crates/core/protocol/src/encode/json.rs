@@ -1,4 +1,4 @@
-//! Instances from JSON, in the form that `kafkascope export` prints (see docs/formats.md).
+//! Instances from JSON, in the form that `kafkascope export` prints (see docs/reference/formats.md).
 //!
 //! Missing fields get the default of their schema. Keys that start with `_` are explanations and are ignored, except
 //! for those with bytes that aren't stored elsewhere: unknown tagged fields, and strings that aren't UTF-8.

@@ -1,7 +1,7 @@
 //! Binds conditions to each other: `topic=a partition=4` is about partition 4 of `a`.
 //!
-//! [`Search`] follows the four steps of "The exact rule" in this crate's README. [`Binding`] finds the conditions that
-//! need it.
+//! [`Search`] follows the four steps of "The exact rule" in docs/reference/filter-details.md.
+//! [`Binding`] finds the conditions that need it.
 
 use foldhash::HashMap;
 

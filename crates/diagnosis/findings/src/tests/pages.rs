@@ -127,12 +127,12 @@ fn causes_exist_and_have_no_cycles() {
 /// The manual has an introduction, and then a table for each area.
 #[test]
 fn the_manual_has_the_title_of_each_finding() {
-    let file = project_path("docs/findings.md");
+    let file = project_path("docs/reference/findings.md");
     let mut manual = fs::read_to_string(&file).unwrap().split("\n## ").next().unwrap().to_owned();
     for of_area in infos().chunk_by(|one, other| one.area == other.area) {
         writeln!(manual, "\n## {}\n\n| finding | meaning |\n| --- | --- |", of_area[0].area.name()).unwrap();
         for info in of_area {
-            writeln!(manual, "| [{}](../{}.md) | {} |", info.name, path(info), info.title).unwrap();
+            writeln!(manual, "| [{}](../../{}.md) | {} |", info.name, path(info), info.title).unwrap();
         }
     }
     assert_file(&file, &manual);
