@@ -58,7 +58,13 @@ const GROUP: Spec = field("Group", "tls.handshake.extensions_supported_group", 2
     (258, "ffdhe4096"),
     (259, "ffdhe6144"),
     (260, "ffdhe8192"),
+    (0x0200, "MLKEM512"),
+    (0x0201, "MLKEM768"),
+    (0x0202, "MLKEM1024"),
+    (0x11eb, "SecP256r1MLKEM768"),
     (0x11ec, "X25519MLKEM768"),
+    (0x11ed, "SecP384r1MLKEM1024"),
+    (0x6399, "X25519Kyber768Draft00"),
 ]);
 const EXTENSION: Spec = field("Type", "tls.handshake.extension.type", 2, Decimal).named(&[
     (0, "server_name"),
