@@ -1,4 +1,5 @@
-//! The help pages that clap doesn't lay out well: the overview of commands, and `-h`, which fits on a screen.
+//! The help pages that clap doesn't lay out well: the overview of commands, `-h`, which fits on a screen, and
+//! `--help`, which starts with examples.
 
 use std::ffi::OsString;
 use std::fmt::Write as _;
@@ -15,6 +16,9 @@ use super::args::export::{SHAPES, SHAPES_HEADING};
 const WIDTH: usize = 80;
 const HEIGHT: usize = 23;
 const MAX_EXAMPLES: usize = 3;
+
+/// The layout of a command's `--help`. Its options fill many screens, so the examples come before them.
+const EXAMPLES_FIRST: &str = "{about-with-newline}\n{usage-heading} {usage}{after-help}\n\n{all-args}";
 
 const FIRST_STEP: &str = "Start with `kafkascope --tour`, which opens a built-in example capture.";
 
@@ -94,7 +98,7 @@ pub(super) fn own_page(error: clap::Error, root: &Command, arguments: &[OsString
     root.build();
     let page = match commands_named(&root, topic)[..] {
         [] => overview(&root, is_long),
-        [..] if is_long => return error,
+        [.., last] if is_long => last.clone().help_template(EXAMPLES_FIRST).render_long_help(),
         [first, .., last] => brief(first.get_name(), last),
         [command] => brief(command.get_name(), command),
     };

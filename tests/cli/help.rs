@@ -18,7 +18,9 @@ fn help(program: &str, arguments: &[&str]) -> String {
 
 /// The subcommands that a long help page lists before its arguments and options.
 fn subcommands(page: &str) -> Vec<&str> {
-    let lines = page.lines().take_while(|line| !matches!(*line, "Arguments:" | "Options:"));
+    let before_options = page.split("\nArguments:").next().unwrap().split("\nOptions:").next().unwrap();
+    let paragraphs = before_options.split("\n\n").filter(|paragraph| !paragraph.starts_with("Examples:"));
+    let lines = paragraphs.filter(|paragraph| !paragraph.starts_with("Which summary:")).flat_map(str::lines);
     let rows = lines.filter_map(|line| line.strip_prefix("  ")).filter(|row| !row.starts_with(' '));
     rows.filter_map(|row| row.split_whitespace().next()).filter(|name| *name != "help").collect()
 }
@@ -29,6 +31,9 @@ fn check(program: &str, name: &str, command: &[&str], different: &mut Vec<String
     let long = help(program, &[command, &["--help"]].concat());
     for (file, page) in [(format!("{name}-short.txt"), &short), (format!("{name}.txt"), &long)] {
         different.extend(difference_from_file(&project_path("tests/help").join(&file), page));
+    }
+    if let (Some(examples), Some(options)) = (long.find("\nExamples:"), long.find("\nOptions:")) {
+        assert!(command.is_empty() || examples < options, "{name} --help has its examples at the end");
     }
     assert!(short.lines().count() < 24, "{name} -h leaves no line for the prompt:\n{short}");
     // clap wraps the page of the capturing program for the terminal.
