@@ -18,9 +18,10 @@ fn help(program: &str, arguments: &[&str]) -> String {
 
 /// The subcommands that a long help page lists before its arguments and options.
 fn subcommands(page: &str) -> Vec<&str> {
-    let before_options = page.split("\nArguments:").next().unwrap().split("\nOptions:").next().unwrap();
-    let paragraphs = before_options.split("\n\n").filter(|paragraph| !paragraph.starts_with("Examples:"));
-    let lines = paragraphs.filter(|paragraph| !paragraph.starts_with("Which summary:")).flat_map(str::lines);
+    // The program's page lists them by task, and a command's page under one heading.
+    let is_of_program = page.contains("\nMain uses:");
+    let lines = page.lines().skip_while(|line| !is_of_program && *line != "Commands:");
+    let lines = lines.take_while(|line| !matches!(*line, "Arguments:" | "Options:"));
     let rows = lines.filter_map(|line| line.strip_prefix("  ")).filter(|row| !row.starts_with(' '));
     rows.filter_map(|row| row.split_whitespace().next()).filter(|name| *name != "help").collect()
 }
