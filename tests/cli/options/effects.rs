@@ -202,7 +202,7 @@ pub(super) fn harmless_value(option: &str) -> Option<&'static str> {
         "--registry-ca" => "@wrong.pem",
         "--schemas" => "@schema.json",
         "--color" => "always",
-        "--config" => "@wrong.toml",
+        "--config" => "@hex.toml",
         "--output" => "out",
         "--follow" | "--check-checksums" | "--names" | "--json" | "--quiet" | "--verbose" | "--debug"
         | "--show-secrets" | "--tour" => "",
