@@ -102,7 +102,7 @@ jobs:
           pip install 'maturin>=1.9,<2'
           options=(--release --locked --target "$TARGET" --out target/package)
           if [ "$RUNNER_OS" = Linux ]; then
-            # Pinned, because new versions break builds: 0.16.0 couldn't compile ring.
+            # Pinned, because new versions have broken the builds of C libraries.
             pip install ziglang==0.15.2
             options+=(--zig --compatibility manylinux2014)
           fi

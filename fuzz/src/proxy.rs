@@ -1,9 +1,8 @@
 //! Reads the input as a file of a client, as certificates, as a response that the proxy rewrites, or as a broker's SCRAM tokens.
-#![expect(deprecated, reason = "the product uses the provider ring")]
 
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_proxy::fuzzing::{log_in, read_properties, read_store, rewrite, rewrite_arguments, verify};
-use rustls::crypto::ring::default_provider;
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::{AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm};
 
 use super::check_text;

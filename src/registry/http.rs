@@ -275,9 +275,8 @@ fn tls_cause(error: &rustls::Error) -> String {
             "it requires a client certificate, which isn't supported".into()
         }
         rustls::Error::AlertReceived(HandshakeFailure) => format!(
-            "it refuses the TLS handshake; it must not require a client certificate, and needs a cipher suite with \
-             ECDHE and AES-GCM or ChaCha20, and a key of {}",
-            kafkascope_certificates::SUPPORTED_KEYS
+            "it refuses the TLS handshake; it must not require a client certificate, and needs {}",
+            kafkascope_certificates::requirements()
         ),
         rustls::Error::InvalidMessage(_) => "it doesn't speak TLS; try http://".into(),
         _ => format!("TLS: {error}").replace('"', "'"),

@@ -9,6 +9,7 @@ use std::thread;
 use base64::Engine;
 use kafkascope::decode_request;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{RootCertStore, ServerConfig, ServerConnection, StreamOwned};
@@ -109,17 +110,19 @@ impl Authority {
         pem("PRIVATE KEY", &key) + &pem("CERTIFICATE", &certificate)
     }
 
-    #[expect(deprecated, reason = "the product uses the provider ring")]
     pub(super) fn server(&self, host: &str, until: i32, requires_certificate: bool) -> Arc<ServerConfig> {
         let (certificate, key) = self.issue(host, until);
         let mut roots = RootCertStore::empty();
         roots.add(self.0.der().clone()).unwrap();
         let verifier = if requires_certificate {
-            WebPkiClientVerifier::builder(roots.into()).build().unwrap()
+            WebPkiClientVerifier::builder_with_provider(roots.into(), default_provider().into()).build().unwrap()
         } else {
             WebPkiClientVerifier::no_client_auth()
         };
-        let builder = ServerConfig::builder().with_client_cert_verifier(verifier);
+        let builder = ServerConfig::builder_with_provider(default_provider().into())
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_client_cert_verifier(verifier);
         builder.with_single_cert(vec![certificate], PrivateKeyDer::try_from(key).unwrap()).unwrap().into()
     }
 }

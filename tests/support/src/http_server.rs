@@ -31,8 +31,9 @@ impl Server {
         let certificate = identity.cert.der().clone();
         let pem =
             format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", STANDARD.encode(&certificate));
-        #[expect(deprecated, reason = "the product uses the provider ring")]
-        let config = ServerConfig::builder().with_no_client_auth().with_single_cert(vec![certificate], key).unwrap();
+        let provider = rustls::crypto::aws_lc_rs::default_provider().into();
+        let builder = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
+        let config = builder.with_no_client_auth().with_single_cert(vec![certificate], key).unwrap();
         (Self::with(Some(Arc::new(config)), script), pem)
     }
 

@@ -1,11 +1,11 @@
 //! Parsed X.509 certificates, and their names.
 
+use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, digest};
 use kafkascope_base::text::escaped;
 use kafkascope_base::time::civil_date;
 use kafkascope_traffic::x509::extension::{Content, KeyUsage};
 use kafkascope_traffic::x509::name::text;
 use kafkascope_traffic::x509::{X509, oid};
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, digest};
 use rustls::pki_types::UnixTime;
 
 use super::der::{Der, OID, SEQUENCE, SET, UTF8_STRING, encode};

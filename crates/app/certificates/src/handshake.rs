@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rustls::client::WantsClientCert;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
+use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, aws_lc_rs, verify_tls13_signature_with_raw_key};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{
     CertificateError, ClientConfig, ConfigBuilder, DigitallySignedStruct, Error, OtherError, SignatureScheme,
@@ -20,11 +20,21 @@ pub fn client_config(
     host: &str,
     versions: &[&'static SupportedProtocolVersion],
 ) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, Error> {
-    #[expect(deprecated, reason = "the provider with post-quantum algorithms needs cmake on some systems")]
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    // By default, rustls offers only one of the post-quantum key exchanges.
+    let kx_groups = aws_lc_rs::ALL_KX_GROUPS.to_vec();
+    let provider = Arc::new(CryptoProvider { kx_groups, ..aws_lc_rs::default_provider() });
     let verifier = Verifier { trust, host: host.to_owned(), algorithms: provider.signature_verification_algorithms };
     let builder = ClientConfig::builder_with_provider(provider).with_protocol_versions(versions)?;
     Ok(builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier)))
+}
+
+/// What a server must support. One that lacks any of it sends the same alert, so the cause can't be narrowed down.
+pub fn requirements() -> String {
+    format!(
+        "a key exchange with X25519, P-256, P-384 or ML-KEM, a cipher suite with ECDHE and AES-GCM or ChaCha20, and a \
+         key of {}",
+        signature::SUPPORTED_KEYS
+    )
 }
 
 /// The cause, if the handshake failed because the verifier refused the server.

@@ -36,10 +36,10 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 
 use self::certificate::Certificate;
 use self::der::{Der, EXPLICIT, OID, SEQUENCE};
-pub use self::handshake::{client_config, refusal};
+pub use self::handshake::{client_config, refusal, requirements};
 use self::paths::Search;
 use self::rules::Context;
-pub use self::signature::{Algorithms, SUPPORTED_KEYS};
+pub use self::signature::Algorithms;
 
 /// How many certificates a server may send besides its own.
 const MAX_SENT: usize = 32;

@@ -1,4 +1,4 @@
-//! Verifies signatures, and names the keys and algorithms that ring doesn't have.
+//! Verifies signatures, and names the keys and algorithms that AWS-LC doesn't have.
 
 use kafkascope_traffic::x509::{X509, oid};
 use rustls::pki_types::{SignatureVerificationAlgorithm, alg_id};
@@ -8,9 +8,16 @@ use super::der::{Der, INTEGER, SEQUENCE};
 
 pub type Algorithms<'a> = &'a [&'a dyn SignatureVerificationAlgorithm];
 
-pub const SUPPORTED_KEYS: &str = "RSA with 2048 to 8192 bits, ECDSA P-256 or P-384, or Ed25519";
-/// The first byte of an ECDSA key that has both coordinates (RFC 5480, section 2.2).
-const UNCOMPRESSED_POINT: u8 = 4;
+pub(super) const SUPPORTED_KEYS: &str = "RSA with 2048 to 8192 bits, ECDSA P-256, P-384 or P-521, Ed25519 or ML-DSA";
+const KEYS_OF_FIXED_SIZE: [alg_id::AlgorithmIdentifier; 7] = [
+    alg_id::ECDSA_P256,
+    alg_id::ECDSA_P384,
+    alg_id::ECDSA_P521,
+    alg_id::ED25519,
+    alg_id::ML_DSA_44,
+    alg_id::ML_DSA_65,
+    alg_id::ML_DSA_87,
+];
 
 /// Whether the issuer's key signed a certificate.
 pub(super) fn has_issued(issuer: &Certificate<'_>, certificate: &Certificate<'_>, all: Algorithms<'_>) -> bool {
@@ -39,15 +46,8 @@ pub(super) fn check_key(certificate: &Certificate<'_>) -> Result<(), String> {
             2048..=8192 => return Ok(()),
             bits => format!("RSA with {bits} bits"),
         }
-    } else if is(alg_id::ECDSA_P256) || is(alg_id::ECDSA_P384) {
-        if key.starts_with(&[UNCOMPRESSED_POINT]) {
-            return Ok(());
-        }
-        "ECDSA with a compressed point".into()
-    } else if is(alg_id::ED25519) {
+    } else if KEYS_OF_FIXED_SIZE.into_iter().any(is) {
         return Ok(());
-    } else if is(alg_id::ECDSA_P521) {
-        "ECDSA P-521".into()
     } else {
         match &*oid::dotted(certificate.x509.public_key.algorithm.id) {
             "1.2.840.10045.2.1" => "ECDSA with another curve, or with explicit parameters".into(),
@@ -71,8 +71,7 @@ pub(super) fn check_algorithm(certificate: &Certificate<'_>, all: Algorithms<'_>
         "1.2.840.113549.1.1.5" | "1.2.840.10045.4.1" => "SHA-1",
         "1.2.840.113549.1.1.14" | "1.2.840.10045.4.3.1" => "SHA-224",
         "1.2.840.113549.1.1.10" => "RSA-PSS with another hash than SHA-2, or a salt of another length than the hash",
-        "1.2.840.10045.4.3.4" => "ECDSA with SHA-512",
-        _ if id.starts_with("2.16.840.1.101.3.4.3.") => "SHA-3 or ML-DSA",
+        _ if id.starts_with("2.16.840.1.101.3.4.3.") => "SHA-3 or SLH-DSA",
         _ => "an unknown one",
     };
     Err(format!("is signed with an algorithm that kafkascope doesn't support ({name}); have it signed with SHA-256"))

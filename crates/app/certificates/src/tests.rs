@@ -1,5 +1,4 @@
 //! Compares the verifier with OpenSSL and Java on generated chains. See `tests/data/chains/README.md`.
-#![expect(deprecated, reason = "the product uses the provider ring")]
 
 mod chain;
 
@@ -10,7 +9,7 @@ use std::process::Command;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use rustls::crypto::ring::default_provider;
+use rustls::crypto::aws_lc_rs::default_provider;
 
 use self::chain::Chain;
 use super::*;

@@ -92,7 +92,7 @@ fn reads_the_same_bytes_as_openssl() {
         let sections = contents(&text, layout).unwrap();
         assert_eq!(sections.len(), digests.lines().count());
         for (der, expected) in sections.iter().zip(digests.lines()) {
-            assert_eq!(STANDARD.encode(ring::digest::digest(&ring::digest::SHA256, der)), expected);
+            assert_eq!(STANDARD.encode(aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, der)), expected);
         }
     }
 }

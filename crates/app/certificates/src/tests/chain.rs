@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::LazyLock;
 
+use aws_lc_rs::rand::SystemRandom;
+use aws_lc_rs::signature::{self, EcdsaKeyPair, Ed25519KeyPair, KeyPair, RsaKeyPair};
 use kafkascope_traffic::x509::host::{DIRECTORY, DNS, EMAIL, IP, URI};
-use ring::rand::SystemRandom;
-use ring::signature::{self as ring_signature, EcdsaKeyPair, Ed25519KeyPair, KeyPair, RsaKeyPair};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer, alg_id};
 
@@ -124,7 +124,7 @@ impl<'a> Settings<'a> {
         let algorithm = signer.sign(b"", how).0;
         let own = self.key(role);
         let (key_type, key) = match self.get(role, "key") {
-            Some("p521") => (alg_id::ECDSA_P521, vec![4; 133]),
+            Some("ed448") => (alg_id::ED448, vec![4; 57]),
             Some("rsa1024") => (alg_id::RSA_ENCRYPTION, sequence(&[encode(INTEGER, &[0x55; 128]), number(3)])),
             _ => (own.id, own.public.clone()),
         };
@@ -290,12 +290,12 @@ impl Key {
         let random = &SystemRandom::new();
         let ecdsa = |id, algorithm| {
             let pkcs8 = EcdsaKeyPair::generate_pkcs8(algorithm, random).unwrap().as_ref().to_vec();
-            let pair = EcdsaKeyPair::from_pkcs8(algorithm, &pkcs8, random).unwrap();
+            let pair = EcdsaKeyPair::from_pkcs8(algorithm, &pkcs8).unwrap();
             Self { kind, id, pkcs8, public: pair.public_key().as_ref().to_vec(), pair: Pair::Ecdsa(pair) }
         };
         match kind {
-            "p256" => ecdsa(alg_id::ECDSA_P256, &ring_signature::ECDSA_P256_SHA256_ASN1_SIGNING),
-            "p384" => ecdsa(alg_id::ECDSA_P384, &ring_signature::ECDSA_P384_SHA384_ASN1_SIGNING),
+            "p256" => ecdsa(alg_id::ECDSA_P256, &signature::ECDSA_P256_SHA256_ASN1_SIGNING),
+            "p384" => ecdsa(alg_id::ECDSA_P384, &signature::ECDSA_P384_SHA384_ASN1_SIGNING),
             "ed25519" => {
                 let (id, seed) = (alg_id::ED25519, [(); 32].map(|()| fastrand::u8(..)));
                 let key = encode(OCTET_STRING, &encode(OCTET_STRING, &seed));
@@ -311,18 +311,18 @@ impl Key {
         }
     }
 
-    /// Returns the algorithm and the signature, which is only a placeholder if ring doesn't support the algorithm.
+    /// Returns the algorithm and the signature, which is only a placeholder if AWS-LC can't sign with the algorithm.
     /// An empty message isn't signed.
     fn sign(&self, message: &[u8], how: Option<&str>) -> (Vec<u8>, Vec<u8>) {
         let random = &SystemRandom::new();
-        let (id, padding): (_, &'static dyn ring_signature::RsaEncoding) = match (self.kind, how) {
-            ("rsa", Some("pss")) => (alg_id::RSA_PSS_SHA256, &ring_signature::RSA_PSS_SHA256),
-            ("rsa", Some("sha512")) => (alg_id::RSA_PKCS1_SHA512, &ring_signature::RSA_PKCS1_SHA512),
-            ("rsa", _) => (alg_id::RSA_PKCS1_SHA256, &ring_signature::RSA_PKCS1_SHA256),
-            ("ed25519", _) => (alg_id::ED25519, &ring_signature::RSA_PKCS1_SHA256),
-            (_, Some("sha512")) => (alg_id::ECDSA_SHA512, &ring_signature::RSA_PKCS1_SHA256),
-            ("p384", _) => (alg_id::ECDSA_SHA384, &ring_signature::RSA_PKCS1_SHA256),
-            _ => (alg_id::ECDSA_SHA256, &ring_signature::RSA_PKCS1_SHA256),
+        let (id, padding): (_, &'static dyn signature::RsaEncoding) = match (self.kind, how) {
+            ("rsa", Some("pss")) => (alg_id::RSA_PSS_SHA256, &signature::RSA_PSS_SHA256),
+            ("rsa", Some("sha512")) => (alg_id::RSA_PKCS1_SHA512, &signature::RSA_PKCS1_SHA512),
+            ("rsa", _) => (alg_id::RSA_PKCS1_SHA256, &signature::RSA_PKCS1_SHA256),
+            ("ed25519", _) => (alg_id::ED25519, &signature::RSA_PKCS1_SHA256),
+            (_, Some("sha512")) => (alg_id::ECDSA_SHA512, &signature::RSA_PKCS1_SHA256),
+            ("p384", _) => (alg_id::ECDSA_SHA384, &signature::RSA_PKCS1_SHA256),
+            _ => (alg_id::ECDSA_SHA256, &signature::RSA_PKCS1_SHA256),
         };
         let signature = match &self.pair {
             _ if message.is_empty() => Vec::new(),
@@ -336,6 +336,7 @@ impl Key {
         };
         let id = match (&self.pair, how) {
             (Pair::Ecdsa(_), Some("sha1")) => oid("1.2.840.10045.4.1"),
+            (Pair::Ecdsa(_), Some("sha224")) => oid("1.2.840.10045.4.3.1"),
             (Pair::Rsa(_), Some("sha1")) => oid("1.2.840.113549.1.1.5"),
             _ => id.to_vec(),
         };

@@ -2,12 +2,12 @@
 
 use std::num::NonZeroU32;
 
+use aws_lc_rs::digest::{self, Digest, SHA1_FOR_LEGACY_USE_ONLY as SHA1, SHA1_OUTPUT_LEN};
+use aws_lc_rs::pbkdf2;
 use cbc::cipher::block_padding::Pkcs7;
 use cbc::cipher::{BlockCipherDecrypt, BlockModeDecrypt, InnerIvInit, KeyInit};
 use kafkascope_certificates::der::{Der, OCTET_STRING, SEQUENCE};
 use md5::{Digest as _, Md5};
-use ring::digest::{self, Digest, SHA1_FOR_LEGACY_USE_ONLY as SHA1, SHA1_OUTPUT_LEN};
-use ring::pbkdf2;
 
 use super::contents::{OrDamaged, StoreError};
 

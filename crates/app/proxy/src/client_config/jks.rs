@@ -1,6 +1,6 @@
 //! Reads Java's JKS format.
 
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, SHA1_OUTPUT_LEN};
+use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, SHA1_OUTPUT_LEN};
 
 use super::contents::{Entry, Key, KeyData, OrDamaged, Store, StoreError};
 use super::encryption::{hash, utf16};

@@ -1,7 +1,7 @@
 //! Reads PKCS12 files (RFC 7292) that are protected by a password.
 
+use aws_lc_rs::hmac;
 use kafkascope_certificates::der::{Der, EXPLICIT, IMPLICIT, OCTET_STRING, SEQUENCE, SET};
-use ring::hmac;
 
 use super::contents::{Entry, Key, KeyData, OrDamaged, Store, StoreError};
 use super::encryption::{self, Budget, Purpose};

@@ -3,7 +3,6 @@
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
-use kafkascope_certificates::SUPPORTED_KEYS;
 use rustls::{AlertDescription as Alert, Error};
 
 use super::identity::Choice;
@@ -24,8 +23,8 @@ pub(super) fn of_handshake(error: &Error, choice: Option<&Choice>) -> String {
                 .into()
         }
         (Error::AlertReceived(alert @ (Alert::HandshakeFailure | Alert::InsufficientSecurity)), None) => format!(
-            "it refuses the handshake (TLS alert {alert:?}); kafkascope needs a cipher suite with ECDHE and AES-GCM \
-             or ChaCha20, and a broker's key of {SUPPORTED_KEYS}"
+            "it refuses the handshake (TLS alert {alert:?}); kafkascope needs {}",
+            kafkascope_certificates::requirements()
         ),
         (Error::AlertReceived(Alert::UnrecognisedName), None) => "it doesn't serve this host name (SNI)".into(),
         (Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType), None) => {

@@ -4,10 +4,9 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 use kafkascope_certificates::certificate::Certificate;
-use kafkascope_certificates::der::{self, BIT_STRING, Der, EXPLICIT, INTEGER, OCTET_STRING, SEQUENCE};
 use rustls::SignatureScheme;
 use rustls::client::ResolvesClientCert;
-use rustls::crypto::ring::sign::any_supported_type;
+use rustls::crypto::aws_lc_rs::sign::any_supported_type;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::sign::{CertifiedKey, SigningKey};
 
@@ -44,18 +43,13 @@ impl Identity {
         if certificates.is_empty() {
             return Err("no certificate for the private key".into());
         }
-        let (loaded, scalar) = (load(key), elliptic_curve_scalar(key));
-        if loaded.is_none() && scalar.is_none() {
-            return Err(
-                "unsupported private key: use RSA with 2048 to 4096 bits, ECDSA P-256 or P-384, or Ed25519".into()
-            );
-        }
-        let pair = certificates.iter().find_map(|certificate| {
-            let key = loaded.clone().or_else(|| load(&with_public_key(scalar?, certificate)))?;
-            let matches = *key.public_key()? == *certificate.x509.public_key.encoded;
-            matches.then_some((key, certificate))
-        });
-        let (key, leaf) = pair.ok_or("the private key doesn't match the certificate")?;
+        let key = load(key).ok_or(
+            "unsupported private key: use RSA with 2048 to 8192 bits, ECDSA P-256, P-384 or P-521, or Ed25519",
+        )?;
+        let public_key = key.public_key();
+        let leaf = (certificates.iter())
+            .find(|certificate| public_key.as_deref() == Some(certificate.x509.public_key.encoded))
+            .ok_or("the private key doesn't match the certificate")?;
         let subject = leaf.subject();
         leaf.check_validity(UnixTime::now()).map_err(|cause| format!("the client certificate {subject} {cause}"))?;
         let mut chain = vec![leaf];
@@ -100,23 +94,4 @@ impl ResolvesClientCert for Chooser {
 
 fn load(key: &[u8]) -> Option<Arc<dyn SigningKey>> {
     any_supported_type(&PrivateKeyDer::try_from(key).ok()?).ok()
-}
-
-/// The private part of a key for P-256 or P-384 (RFC 5915).
-fn elliptic_curve_scalar(key: &[u8]) -> Option<&[u8]> {
-    const EC_PUBLIC_KEY: &[u8] = b"\x2a\x86\x48\xce\x3d\x02\x01";
-    let mut fields = Der(key).enter(SEQUENCE)?;
-    fields.number()?;
-    if let Some((algorithm, _)) = fields.identified() {
-        fields = fields.enter(OCTET_STRING).filter(|_| algorithm == EC_PUBLIC_KEY)?.enter(SEQUENCE)?;
-        fields.number()?;
-    }
-    fields.take(OCTET_STRING).filter(|scalar| matches!(scalar.len(), 32 | 48))
-}
-
-/// Java omits the public part of such keys. ring needs it, and checks that the parts belong together.
-fn with_public_key(scalar: &[u8], certificate: &Certificate<'_>) -> Vec<u8> {
-    let point = der::encode(BIT_STRING, &[&[0], certificate.x509.public_key.key].concat());
-    let fields = [der::encode(INTEGER, &[1]), der::encode(OCTET_STRING, scalar), der::encode(EXPLICIT + 1, &point)];
-    der::encode(SEQUENCE, &fields.concat())
 }

@@ -1,5 +1,4 @@
 //! Tests connections against scripted servers.
-#![expect(deprecated, reason = "the product uses the provider ring")]
 
 use std::net::TcpListener;
 
@@ -8,7 +7,8 @@ use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, GeneralSubtree, IsCa,
     Issuer, KeyPair, NameConstraints, date_time_ymd,
 };
-use rustls::crypto::ring::{default_provider, sign};
+use rustls::crypto::aws_lc_rs::{default_provider, kx_group, sign};
+use rustls::crypto::{ActiveKeyExchange, CryptoProvider, SupportedKxGroup};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
@@ -238,6 +238,42 @@ fn a_copied_certificate_is_useless_without_its_key() {
     let broker = Party::new("localhost", None, |_| {});
     let impostor = Party { chain: broker.chain.clone(), ..Party::new("localhost", None, |_| {}) };
     check(&broker, &impostor, "handshake signature is invalid");
+}
+
+/// A key exchange that kafkascope doesn't have.
+#[derive(Debug)]
+struct X448;
+
+impl SupportedKxGroup for X448 {
+    fn start(&self) -> Result<Box<dyn ActiveKeyExchange>, rustls::Error> {
+        unreachable!("no client offers it")
+    }
+
+    fn name(&self) -> rustls::NamedGroup {
+        rustls::NamedGroup::X448
+    }
+}
+
+#[test]
+fn reaches_brokers_with_one_key_exchange_or_names_it() {
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P521_SHA512).unwrap();
+    let certificate = CertificateParams::new(["localhost".to_owned()]).unwrap().self_signed(&key).unwrap();
+    let chain = vec![certificate.der().clone()];
+    let connector = connector(Trust::ChainAndName(Roots::new(&chain, "ssl.ca.location")), &[]);
+    for (group, expected) in [
+        (kx_group::X25519MLKEM768, "ok"),
+        (kx_group::SECP256R1MLKEM768, "ok"),
+        (kx_group::SECP384R1MLKEM1024, "ok"),
+        (kx_group::SECP256R1, "ok"),
+        (&X448, "kafkascope needs a key exchange with X25519"),
+    ] {
+        let provider = CryptoProvider { kx_groups: vec![group], ..default_provider() };
+        let builder = ServerConfig::builder_with_provider(provider.into()).with_protocol_versions(&[&TLS13]).unwrap();
+        let config = (builder.with_no_client_auth())
+            .with_single_cert(chain.clone(), key.serialize_der().try_into().unwrap())
+            .unwrap();
+        assert_has(&outcome(&connector, config, "localhost"), expected);
+    }
 }
 
 #[test]

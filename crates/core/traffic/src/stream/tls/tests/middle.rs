@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use aes_gcm::Aes128Gcm;
 use aes_gcm::aead::{AeadInOut, KeyInit};
 use rustls::SupportedCipherSuite;
-use rustls::crypto::ring;
+use rustls::crypto::aws_lc_rs;
 
 use super::super::cipher::RecordCipher;
 use super::super::hellos::Connections;
@@ -99,7 +99,7 @@ fn decrypts_every_whole_record_from_any_byte() {
 #[test]
 fn other_secrets_decrypt_nothing() {
     // Those of 32 bytes would start a search for ChaCha20, which takes minutes without optimization.
-    let other = Scenario { seed: 2, ..Scenario::new(ring::cipher_suite::TLS13_AES_256_GCM_SHA384) }.record();
+    let other = Scenario { seed: 2, ..Scenario::new(aws_lc_rs::cipher_suite::TLS13_AES_256_GCM_SHA384) }.record();
     for suite in suites(true) {
         let rest = from_byte(&segments(&Scenario::new(suite).record(), 1460), 9000);
         let (found, counters) = decrypt_old(&rest, &other.key_log);
@@ -136,7 +136,7 @@ fn the_search_for_chacha20_ends_with_its_effort() {
 
 #[test]
 fn finds_a_secret_among_thousands() {
-    let recording = Scenario::new(ring::cipher_suite::TLS13_AES_256_GCM_SHA384).record();
+    let recording = Scenario::new(aws_lc_rs::cipher_suite::TLS13_AES_256_GCM_SHA384).record();
     let (rest, decoys) = (from_byte(&segments(&recording, 1460), 2000), decoys(1500));
     for key_log in [decoys.clone() + &recording.key_log, recording.key_log.clone() + &decoys] {
         let (found, counters) = decrypt_old(&rest, &key_log);

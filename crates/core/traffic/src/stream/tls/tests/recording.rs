@@ -1,5 +1,4 @@
 //! TLS connections recorded with rustls.
-#![expect(deprecated, reason = "the product uses the provider ring")]
 
 use std::fmt::Write as _;
 use std::io::{Read, Write};
@@ -7,7 +6,7 @@ use std::sync::{Arc, Mutex};
 
 use rustls::client::Resumption;
 use rustls::crypto::{
-    ActiveKeyExchange, CryptoProvider, GetRandomFailed, SecureRandom, SharedSecret, SupportedKxGroup, ring,
+    ActiveKeyExchange, CryptoProvider, GetRandomFailed, SecureRandom, SharedSecret, SupportedKxGroup, aws_lc_rs,
 };
 use rustls::pki_types::{PrivatePkcs8KeyDer, ServerName};
 use rustls::server::ServerSessionMemoryCache;
@@ -106,7 +105,7 @@ pub(super) fn seeds() -> std::ops::RangeInclusive<u64> {
 
 pub(super) fn suites() -> Vec<SupportedCipherSuite> {
     let is_ecdsa = |suite: &SupportedCipherSuite| !format!("{suite:?}").contains("_RSA_");
-    ring::ALL_CIPHER_SUITES.iter().copied().filter(is_ecdsa).collect()
+    aws_lc_rs::ALL_CIPHER_SUITES.iter().copied().filter(is_ecdsa).collect()
 }
 
 #[derive(Debug, Default)]
@@ -154,7 +153,7 @@ impl Scenario {
             cipher_suites: vec![self.suite],
             kx_groups: EXCHANGES.iter().map(|exchange| exchange as _).collect(),
             secure_random: seeded,
-            ..ring::default_provider()
+            ..aws_lc_rs::default_provider()
         };
         let mut server_provider = provider.clone();
         if self.retry {
