@@ -11,7 +11,7 @@ from pathlib import Path
 
 PROJECT = Path(__file__).resolve().parent.parent
 # How many suites of each group run at once. Those with screens wait fixed times, so nothing runs beside them.
-WORKERS = {"cases": os.cpu_count(), "screens": 1, "sweeps": os.cpu_count()}
+WORKERS = {"cases": os.cpu_count(), "screens": 1, "sweeps": os.cpu_count(), "slow-screens": 1}
 
 
 def read_suites() -> dict[str, list[str]]:
