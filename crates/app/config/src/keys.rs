@@ -229,7 +229,7 @@ impl Keymap {
             !entry.action.yields_keys() || is_changed(entry) || !is_taken()
         });
         let keymap = Self { bindings, pending: Vec::new() };
-        // Every command gets the defaults, and a test has checked them.
+        // A test has checked the defaults.
         if !changes.is_empty() {
             keymap.check()?;
         }

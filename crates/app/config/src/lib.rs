@@ -42,7 +42,8 @@ pub struct Settings {
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a setting of its own")]
 pub struct Config {
-    pub keymap: Keymap,
+    /// `None`: the default keys, which only the terminal UI needs to parse.
+    pub changed_keys: Option<Keymap>,
     /// `None`: detected.
     pub background: Option<Background>,
     pub depth: Option<ColorDepth>,
@@ -145,7 +146,7 @@ impl Settings {
             match section {
                 "check" => reader.check("", table, &mut config.thresholds)?,
                 "decode" => values.decode(reader, "", table)?,
-                "keys" => config.keymap = reader.keys(table)?,
+                "keys" => config.changed_keys = Some(reader.keys(table)?),
                 "registry" => values.registry(reader, table)?,
                 "screen" => reader.screen(table, &mut config)?,
                 _ => topics = reader.topics(table, folder)?,
@@ -158,11 +159,18 @@ impl Settings {
     }
 }
 
+impl Config {
+    /// The key bindings of the terminal UI.
+    pub fn keymap(&self) -> Keymap {
+        self.changed_keys.clone().unwrap_or_else(|| Keymap::new(&[]).unwrap_or_default())
+    }
+}
+
 impl Default for Config {
     fn default() -> Self {
         Self {
             // The defaults are valid, as tests check.
-            keymap: Keymap::new(&[]).unwrap_or_default(),
+            changed_keys: None,
             background: None,
             depth: None,
             time: TimeFormat::default(),

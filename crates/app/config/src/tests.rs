@@ -12,7 +12,7 @@ fn parse(text: &str) -> Result<Config, String> {
 fn missing_settings_have_defaults() {
     for text in ["", "# nothing\n", "[keys]\n[screen]\n"] {
         let config = parse(text).unwrap();
-        assert_eq!(config.keymap.keys_of(Action::Quit), ["q"]);
+        assert_eq!(config.keymap().keys_of(Action::Quit), ["q"]);
         assert_eq!((config.background, config.depth, config.arrangement), (None, None, None));
         assert_eq!((config.time, config.hex_width), (TimeFormat::Relative, HexWidth::Auto));
         assert_eq!((config.detail, config.mouse), (false, true));
@@ -43,10 +43,10 @@ fn parses_all_settings() {
         "#,
     )
     .unwrap();
-    assert_eq!(config.keymap.keys_of(Action::Quit), ["x"]);
-    assert_eq!(config.keymap.keys_of(Action::Move(super::action::Motion::Down)), ["n", "ctrl-n"]);
-    assert_eq!(config.keymap.keys_of(Action::SearchNext), ["gn"]);
-    assert_eq!(config.keymap.keys_of(Action::Suspend), [""; 0]);
+    assert_eq!(config.keymap().keys_of(Action::Quit), ["x"]);
+    assert_eq!(config.keymap().keys_of(Action::Move(super::action::Motion::Down)), ["n", "ctrl-n"]);
+    assert_eq!(config.keymap().keys_of(Action::SearchNext), ["gn"]);
+    assert_eq!(config.keymap().keys_of(Action::Suspend), [""; 0]);
     assert_eq!(config.background, Some(Background::Light));
     assert_eq!(config.depth, Some(ColorDepth::Palette));
     assert_eq!(config.time, TimeFormat::Delta);

@@ -99,7 +99,7 @@ impl App {
             source,
             decoding: options.decoding,
             subject: options.subject.clone(),
-            keymap: config.keymap.clone(),
+            keymap: config.keymap(),
             theme,
             window,
             panes: Panes::new(Layout { arrangement: config.arrangement, detail: config.detail, ..Layout::default() }),
