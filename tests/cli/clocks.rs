@@ -33,7 +33,7 @@ fn has_data(ip: &[u8]) -> bool {
 /// A capture, and what the program says about it.
 struct Said {
     file: NamedTempFile,
-    /// Of each response, by client and correlation id.
+    /// The latency of each response. The key is its client and its correlation id.
     latencies: BTreeMap<String, Value>,
     notes: String,
     findings: BTreeSet<String>,

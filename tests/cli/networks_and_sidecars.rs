@@ -74,7 +74,7 @@ const NETWORKS: [(&str, u32, InNetwork); 3] = [
     }),
 ];
 
-/// The same traffic with other initial sequence numbers, as another tenant would have it.
+/// Shifts a packet's TCP numbers, so that it belongs to another connection with the same addresses and ports.
 fn twin(number: u8, (time, mut ip): Packet) -> Packet {
     let has_acknowledgment = ip[33] & 0x10 != 0;
     ip[24] = ip[24].wrapping_add(number * 40);

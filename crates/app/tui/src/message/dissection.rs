@@ -277,6 +277,9 @@ impl dyn Dissection + '_ {
 
     /// The bytes of a node; none if they contain a secret.
     pub(crate) fn bytes(&self, node: u32) -> &[u8] {
-        self.span(node).filter(|_| !self.contains_secret(node)).map_or_default(|span| self.bytes_in(span))
+        match self.span(node) {
+            Some(span) if !self.contains_secret(node) => self.bytes_in(span),
+            _ => &[],
+        }
     }
 }
